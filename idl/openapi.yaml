@@ -305,9 +305,9 @@ paths:
       summary: Reverse the changes of one revision
       description: >-
         Runs as one transaction, and needs permission to read every key under the prefix, or the whole store without
-        a prefix, unless `readableOnly` is set. If one of the revision's keys has changed again, the status is 409 and
-        nothing is written. Lock entries and keys with a lease are skipped. If every key is skipped, the status is
-        409 too. So it is if the prefix has only the targets of a move, and `movedKey` then names one of them.
+        a prefix, unless `readableOnly` is set. If one of the revision's keys has changed again to another than its
+        earlier value, the status is 409 and nothing is written. Lock entries and keys with a lease are skipped. If no key
+        is left to undo, the status is 409 too.
       parameters:
         - name: planId
           in: query
@@ -785,8 +785,6 @@ components:
           type: boolean
           description: Whether the period of an undo has older revisions than those in `candidates`.
         logUrl: { type: string, description: The URL of the log that lists all candidates of an undo. }
-        movedKey: { type: string, description: A key whose moved value an undo would discard. }
-        movedKeyHex: { $ref: "#/components/schemas/Hex" }
     Timestamp:
       type: string
       description: >-

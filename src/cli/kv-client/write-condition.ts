@@ -16,9 +16,17 @@ export async function withCondition<Result>(
     return await write(ifRevision === undefined ? {} : { ifRevision });
   } catch (error) {
     if (!(error instanceof KvConflictError)) throw error;
-    const { modRevision, code } = error;
-    throw new CommandFailure(ExitCode.NO, conflictText(quoteData(key, isHex), modRevision, ifRevision), code);
+    throw conflictFailure(quoteData(key, isHex), error.modRevision, ifRevision, error.code);
   }
+}
+
+export function conflictFailure(
+  key: string,
+  modRevision: number,
+  ifRevision: number | undefined,
+  code: KvConflictError["code"] = "CONFLICT",
+): CommandFailure {
+  return new CommandFailure(ExitCode.NO, conflictText(key, modRevision, ifRevision), code);
 }
 
 function conflictText(key: string, modRevision: number, ifRevision: number | undefined): string {

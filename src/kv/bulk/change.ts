@@ -2,17 +2,18 @@
  * This folder changes many keys at once: it imports, copies, moves, rolls back and deletes them. Start reading at
  * `applyChange`, which takes a change through three stages:
  *
- * 1. Plan. The `Change` reads its input and the store once, and adds steps and findings to a `Plan`.
+ * 1. Plan. The `Change` reads its input and the store once, and adds steps and findings to a `Plan`. The marks come last.
  * 2. Check. A finding with the effect "refused" stops the change. Nothing has been written by then.
  * 3. Apply. A plan that fits in one transaction is atomic, and a larger one is written in batches.
  *
  * The results and errors are data. `kv_client` and the HTTP API turn them into text.
  */
-import type { KvSpanOptions } from "../client/keys/transaction.ts";
+import type { KvSpanOptions, KvTransaction } from "../client/keys/transaction.ts";
 import { KV_ITEM_MAX, KV_OPS_MAX } from "../gen/kv.ts";
 import { BulkError, requireNoRefusal } from "./errors.ts";
 import type { Findings } from "./findings.ts";
 import { IsolatedWrite, type OwnedRanges } from "./isolated-write.ts";
+import type { MarkRules } from "./marks/mark-plan.ts";
 import { Plan, type WriteCounts } from "./plan.ts";
 import { isConflict, isTooLarge, StepWriter } from "./step-writer.ts";
 import type { StoreReader } from "./store-reader.ts";
@@ -28,10 +29,15 @@ export interface Change {
   readonly unchanged?: KvSpanOptions | undefined;
   /** Set if a key that another client creates in the meantime is a conflict for an atomic change. */
   readonly owned?: OwnedRanges | undefined;
+  readonly markRules: MarkRules;
+  /** Starts the transactions, if they need a session of their own. */
+  readonly txn?: (() => KvTransaction) | undefined;
   /** Returns the revision to plan against. It is called for each attempt. */
   start(): Promise<number>;
   /** Fills the plan page by page, and yields the number of keys in each page. */
   describe(plan: Plan): AsyncIterable<number>;
+  /** Runs when the plan has its marks, and may add findings. */
+  review?(plan: Plan): Promise<void>;
   /** Runs after the last write, and may add findings. */
   verify?(plan: Plan): Promise<void>;
 }
@@ -79,13 +85,20 @@ export async function applyChange(change: Change, observer: ChangeObserver = {})
 /** Plans a change without writing anything. The caller must dispose of the plan. */
 export async function planChange(change: Change, observer: ChangeObserver = {}): Promise<Plan> {
   await using cleanUp = new AsyncDisposableStack();
-  const plan = cleanUp.use(new Plan(await change.start()));
-  for await (const keys of change.describe(plan)) {
+  const plan = cleanUp.use(new Plan(change.reader, await change.start(), change.markRules));
+  const requireRoom = (): void => {
     if (!change.allowsBatches && !plan.fitsOneTransaction)
       throw needsBatches(`the limits are ${KV_OPS_MAX} writes and ${KV_ITEM_MAX} bytes`);
+  };
+  for await (const keys of change.describe(plan)) {
+    requireRoom();
     await plan.steps.spill();
+    await plan.marks.readAhead();
     observer.onPlanned?.(keys);
   }
+  await plan.addMarks();
+  requireRoom();
+  await change.review?.(plan);
   cleanUp.move();
   return plan;
 }
@@ -102,11 +115,18 @@ export function expectedResult(plan: Plan): ChangeResult {
   return { ...counts, unchanged, findings, isAtomic, transactions: 0, startRevision: revision, revision };
 }
 
-async function applyPlan(change: Change, plan: Plan, observer: ChangeObserver): Promise<ChangeResult> {
-  const writer = new StepWriter(change.reader, plan);
+/** Applies a plan that has been checked. */
+export async function applyPlan(
+  change: Change,
+  plan: Plan,
+  observer: ChangeObserver = {},
+): Promise<ChangeResult> {
+  const writer = new StepWriter(change.reader, plan, change.txn);
   try {
     const isAtomic = plan.fitsOneTransaction && (await writeAtomically(change, plan, writer));
     if (!isAtomic) await writeBatches(plan, writer, observer);
+    // A key whose step was skipped may still need a mark that these edits remove.
+    if (writer.counts.total === plan.counts.total) await writer.writeLooseMarks();
     await change.verify?.(plan);
     const { counts, transactions, revision } = writer;
     return { ...expectedResult(plan), ...counts, isAtomic, transactions, revision };
@@ -119,7 +139,7 @@ async function applyPlan(change: Change, plan: Plan, observer: ChangeObserver): 
 
 /** Returns false, without writing, if the server's limits require batches. */
 async function writeAtomically(change: Change, plan: Plan, writer: StepWriter): Promise<boolean> {
-  const steps = (await Array.fromAsync(plan.steps.pages())).flat();
+  const steps = (await Array.fromAsync(plan.pages())).flat();
   if (steps.length === 0) return true;
   try {
     if (change.unchanged !== undefined) await writer.writeAtomically(steps, change.unchanged);
@@ -134,9 +154,9 @@ async function writeAtomically(change: Change, plan: Plan, writer: StepWriter): 
 
 async function writeBatches(plan: Plan, writer: StepWriter, observer: ChangeObserver): Promise<void> {
   await observer.onBatches?.(plan.revision);
-  for await (const steps of plan.steps.pages()) {
+  for await (const steps of plan.pages()) {
     await writer.add(steps);
-    observer.onApplied?.(steps.length, (writer.counts.written + writer.counts.deleted) / plan.writes);
+    observer.onApplied?.(steps.length, writer.counts.total / plan.counts.total);
   }
   await writer.flush();
 }

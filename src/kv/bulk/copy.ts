@@ -1,20 +1,21 @@
+import { isUtf8 } from "node:buffer";
+import { boundsOf } from "../client/arguments/read-arguments.ts";
 import { hasCode, isForbidden } from "../client/calls/try-failure.ts";
 import type { KvEntry } from "../client/keys/entries.ts";
 import type { KvSpanOptions } from "../client/keys/transaction.ts";
 import type { KvClient } from "../client/kv-client.ts";
-import { isMarksKey } from "../document/marks.ts";
-import { KV_KEY_MAX } from "../gen/kv.ts";
+import { KV_KEY_MAX, KV_MAY_READ } from "../gen/kv.ts";
 import { processClock } from "../platform/process-clock.ts";
 import { looksLikePlace } from "../protocol/lease.ts";
 import { expiryOf } from "../protocol/model/expiry.ts";
 import type { Change } from "./change.ts";
-import { mergedMarks, planMark } from "./copy-mark.ts";
 import { BulkError } from "./errors.ts";
 import { type PrefixChange, spanAround, startsWith, withPrefixChanged } from "./key-prefix.ts";
+import type { MarkRules } from "./marks/mark-plan.ts";
+import { directoriesOf, levelOf, markedDirectoryOf, StoredMarks } from "./marks/stored-marks.ts";
 import type { Plan } from "./plan.ts";
-import { PrefixMarks } from "./prefix-marks.ts";
 import { doublesSeparator, joinsNames, SiblingCheck } from "./separators.ts";
-import { hasValue, StoreReader, type Target } from "./store-reader.ts";
+import { haveSameValue, StoreReader, type Target } from "./store-reader.ts";
 import { readAhead } from "./streams.ts";
 
 export interface CopyRequest extends PrefixChange {
@@ -52,6 +53,7 @@ export class Copy implements Change {
   readonly allowsBatches: boolean;
   readonly isRetried = true;
   readonly unchanged: KvSpanOptions | undefined;
+  readonly markRules: MarkRules;
   private readonly request: CopyRequest;
   private readonly span: KvSpanOptions;
 
@@ -61,6 +63,11 @@ export class Copy implements Change {
     this.allowsBatches = request.allowsBatches;
     this.span = request.isPrefix ? { prefix: request.from } : spanAround([request.from]);
     this.unchanged = request.allowsBatches ? undefined : this.span;
+    const level = levelOf(request.to.toString());
+    this.markRules = {
+      describes: (directory) => directory.startsWith(level),
+      keepsVariables: !request.isPrefix,
+    };
   }
 
   start(): Promise<number> {
@@ -72,19 +79,11 @@ export class Copy implements Change {
     const checksNames = request.isPrefix && !request.hasBinaryKeys;
     const checksPrefix = checksNames && !request.hasRawPrefix;
     const siblings = new SiblingCheck(checksPrefix ? request.from : undefined);
-    const marks = checksNames ? new PrefixMarks(this.reader.kv, plan, request, request.isMove) : undefined;
     for await (const page of readAhead(this.pairings(plan))) {
       for (const pairing of page) {
         const { source, key } = pairing;
-        const mergesMarks =
-          checksNames && pairing.replaced !== undefined && [source.key, key].every(isMarksKey);
-        const value = mergesMarks ? await mergedMarks(this.reader.kv, plan, source, key) : undefined;
-        const isWritten = this.planKey(
-          plan,
-          value === undefined ? pairing : { ...pairing, source: { ...source, value } },
-        );
-        if (isWritten && !request.isPrefix) await planMark(this.reader.kv, plan, source, key, request.isMove);
-        marks?.add(source.key, key, pairing.replaced !== undefined);
+        const isWritten = this.planKey(plan, pairing);
+        if (!isWritten && request.isMove) plan.marks.record(source.key, "left");
         if (!source.isLock) siblings.add(source.key, isWritten);
         if (isWritten && checksPrefix && joinsNames(request, key)) plan.findings.add("joinedName", key);
         if (isWritten && checksPrefix && doublesSeparator(request, key))
@@ -93,9 +92,8 @@ export class Copy implements Change {
       yield page.length;
     }
     siblings.report(plan.findings);
-    await marks?.finish();
-    // The marks count towards the limits of a transaction too.
-    yield 0;
+    await this.carryMarksAbove(plan);
+    if (request.isMove) plan.marks.listed = [boundsOf(this.span)];
   }
 
   /** Reports the source keys that another client created during a move in batches. */
@@ -114,8 +112,10 @@ export class Copy implements Change {
     else if (ifAbsent && current !== undefined && !this.isFromEarlierRun(source, current))
       throw new BulkError({ code: "targetExists", key });
     else if (target === "deleted") plan.findings.add("changed", key);
-    else if (!isMove && current !== undefined && isCopy(source, current)) plan.unchanged += 1;
-    else if (plan.mayOverwrite(current)) {
+    else if (!isMove && current !== undefined && isCopy(source, current)) {
+      plan.unchanged += 1;
+      plan.marks.record(key, "kept");
+    } else if (plan.mayOverwrite(current)) {
       if (replaced !== undefined) this.checkExpiry(plan, source, replaced);
       this.addStep(plan, source, key, target === "unread" ? undefined : (current?.modRevision ?? 0));
       return true;
@@ -145,12 +145,12 @@ export class Copy implements Change {
     const check = isChecked
       ? { key: source.key, modRevision: source.modRevision, isMoved: isMove }
       : undefined;
-    plan.add({ key, value: source.value, modRevision, lease, source: check });
+    plan.add({ key, value: plan.valueOf(source, plan.revision), modRevision, lease, source: check });
   }
 
   private isFromEarlierRun(source: KvEntry, current: KvEntry): boolean {
     const isResumable = this.allowsBatches && !this.request.isMove;
-    return isResumable && hasValue(current, source.value) && expiryOf(current) === expiryOf(source);
+    return isResumable && haveSameValue(source, current) && expiryOf(current) === expiryOf(source);
   }
 
   private async *pairings(plan: Plan): AsyncGenerator<Pairing[]> {
@@ -160,9 +160,13 @@ export class Copy implements Change {
     const { reader, allowsBatches, request } = this;
     // A single transaction does not depend on its targets, so write permission is enough for them.
     const mustRead = (key: Buffer): boolean => allowsBatches || request.ifAbsent || looksLikePlace(key);
-    for await (const { entries } of reader.pages({ ...this.span, revision, values: true })) {
+    // Batches read their values when they are written, so only a comparison with the targets needs them now.
+    const values = allowsBatches && !request.isMove && (await this.hasTargets());
+    for await (const page of readAhead(
+      reader.pages({ ...this.span, revision, values: values || !allowsBatches }),
+    )) {
+      const entries = await this.withoutMarks(plan, page.entries);
       const keys = entries.map(({ key }) => this.targetOf(key));
-      const values = allowsBatches && !request.isMove;
       const found = await reader.lookUp(keys.filter(mustRead), { values }, entries);
       const targets = allowsBatches ? await reader.markDeletedSince(plan, keys, found) : found;
       const others = await this.lookUpIfReadable(keys.filter((key) => !mustRead(key)));
@@ -174,6 +178,48 @@ export class Copy implements Change {
         return { source, key, target: targets[index], replaced: found[index] };
       });
     }
+  }
+
+  private async hasTargets(): Promise<boolean> {
+    const { reader, request } = this;
+    const span = boundsOf({ prefix: request.to });
+    if (!(await reader.may(KV_MAY_READ, span))) return true;
+    return reader.kv.count({ ...span, limit: 1 }).then(
+      (count) => count > 0,
+      () => true,
+    );
+  }
+
+  /** Passes the marks among some entries to the plan, and returns the other entries. */
+  private async withoutMarks(plan: Plan, entries: readonly KvEntry[]): Promise<readonly KvEntry[]> {
+    const { reader, request } = this;
+    if (!request.isPrefix || !isUtf8(request.to)) return entries;
+    const candidates = entries.filter(({ key }) => markedDirectoryOf(key) !== undefined);
+    const directories = new Set(candidates.map(({ key }) => markedDirectoryOf(key)!));
+    const stored = new StoredMarks(reader, plan.revision);
+    if (candidates.every(({ value, size }) => value.length === size))
+      stored.update(candidates, plan.revision);
+    else await stored.read([...directories]);
+    const valid = new Set<string>();
+    for (const [directory, parts] of stored.parts) {
+      plan.marks.carry(directory, stored.marksOf(directory), request);
+      if (request.isMove) plan.marks.visit(directory);
+      for (const { key, marks } of parts) if (marks !== undefined) valid.add(key);
+    }
+    return valid.size === 0 ? entries : entries.filter(({ key }) => !valid.has(key.toString()));
+  }
+
+  /** A single key, or a prefix that ends inside a name, has its marks in keys outside of it. */
+  private async carryMarksAbove(plan: Plan): Promise<void> {
+    const { from, to, isPrefix } = this.request;
+    if (!isUtf8(from) || !isUtf8(to)) return;
+    if (isPrefix) plan.marks.visit(to.toString());
+    const above = directoriesOf(from.toString()).filter(
+      (directory) => !isPrefix || directory !== from.toString(),
+    );
+    const stored = await new StoredMarks(this.reader, plan.revision).read(above);
+    for (const directory of above.reverse())
+      plan.marks.carry(directory, stored.marksOf(directory), this.request);
   }
 
   private async lookUpIfReadable(keys: readonly Buffer[]): Promise<(KvEntry | undefined)[]> {
@@ -195,5 +241,5 @@ export class Copy implements Change {
 function isCopy(source: KvEntry, target: KvEntry): boolean {
   const arePermanent = expiryOf(source) === "permanent" && expiryOf(target) === "permanent";
   const shareLease = source.lease?.id !== undefined && source.lease.id === target.lease?.id;
-  return (arePermanent || shareLease) && hasValue(target, source.value);
+  return (arePermanent || shareLease) && haveSameValue(source, target);
 }

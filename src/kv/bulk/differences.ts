@@ -4,8 +4,13 @@ import type { KvEntry } from "../client/keys/entries.ts";
 import type { KvSpanOptions } from "../client/keys/transaction.ts";
 import type { KvClient } from "../client/kv-client.ts";
 import type { EntryPage, StoreReader } from "./store-reader.ts";
-import type { KeyChange } from "./undo.ts";
 import type { KeyVersions } from "./write-rules.ts";
+
+export interface KeyChange {
+  readonly key: Buffer<ArrayBuffer>;
+  /** Undefined for a deletion that was found by comparing two revisions. */
+  readonly modRevision: number | undefined;
+}
 
 /** The number of keys that are looked up together. */
 const LOOKUP_KEYS = 1_000;

@@ -12,7 +12,6 @@ const REASONS = {
     "wouldOverwriteLock",
     "wouldOverwriteLease",
     "replacedPermanently",
-    "halfOfMove",
     "unknownExpiry",
     "possibleLock",
     "unmarkedLock",

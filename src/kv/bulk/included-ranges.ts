@@ -4,12 +4,11 @@
  */
 import { boundsOf } from "../client/arguments/read-arguments.ts";
 import type { KvSpanOptions } from "../client/keys/transaction.ts";
-import type { KvClient } from "../client/kv-client.ts";
 import { KV_MAY_READ, type KvRight } from "../gen/kv.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
 import { endOfPrefix } from "../protocol/key-prefix.ts";
 import { Allowance, isBefore } from "../protocol/model/allowance.ts";
-import type { EntryPage, PageOptions, StoreReader } from "./store-reader.ts";
+import type { BulkClient, EntryPage, PageOptions, StoreReader } from "./store-reader.ts";
 
 /** Returns true if every key that starts with the prefix is excluded. */
 export type ExcludesAll = (prefix: Buffer) => boolean;
@@ -18,7 +17,7 @@ const SLASH = 0x2f;
 
 /** Returns the sorted parts of a key range that remain without the excluded prefixes that the user may not read. */
 export async function includedRanges(
-  kv: KvClient,
+  kv: BulkClient,
   selected: KvSpanOptions,
   excludesAll: ExcludesAll,
 ): Promise<KeySpan[]> {

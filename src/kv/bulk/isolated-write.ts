@@ -1,6 +1,7 @@
 import { hasCode, isForbidden } from "../client/calls/try-failure.ts";
 import { KvConditionsError } from "../client/errors.ts";
 import type { KvEntry } from "../client/keys/entries.ts";
+import { isMarksKey } from "../document/marks.ts";
 import { KV_OPS_MAX } from "../gen/kv.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
 import { expiryOf } from "../protocol/model/expiry.ts";
@@ -122,7 +123,12 @@ export class IsolatedWrite {
       }
     if (owned !== undefined)
       for (const entry of await reader.lookUp([...others.values()], { revision }))
-        if (entry !== undefined && expiryOf(entry) === "permanent" && owned.wouldDelete(entry))
+        if (
+          entry !== undefined &&
+          !isMarksKey(entry.key) &&
+          expiryOf(entry) === "permanent" &&
+          owned.wouldDelete(entry)
+        )
           conflicts.set(entry.key.toString("latin1"), entry.key);
     if (conflicts.size === 0) this.checkedRevision = revision;
     return [...conflicts.values()];

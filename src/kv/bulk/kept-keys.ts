@@ -1,9 +1,9 @@
 import { KV_OPS_MAX } from "../gen/kv.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
+import type { KeyChange } from "./differences.ts";
 import { spanAround } from "./key-prefix.ts";
 import { KeySet } from "./key-set.ts";
 import type { RevisionCheck } from "./steps.ts";
-import type { KeyChange } from "./undo.ts";
 
 /** The keys that a plan does not write, because they already have the wanted value. */
 export class KeptKeys {

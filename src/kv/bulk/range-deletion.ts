@@ -19,7 +19,7 @@ export interface DataKeys {
 
 /** Deletes a range, except for its lock keys, which it adds to `findings`. Yields the result of each transaction. */
 export async function* deleteData(
-  reader: StoreReader,
+  reader: StoreReader<KvClient>,
   span: KvSpanOptions,
   findings: Findings,
 ): AsyncGenerator<KvKeysDeleted, void> {
@@ -48,7 +48,7 @@ async function mayRead(kv: KvClient, span: KvSpanOptions): Promise<boolean> {
 
 /** Lists the keys of a range, and records its lock keys as skipped. The last page may be empty. */
 export async function* dataKeys(
-  reader: StoreReader,
+  reader: StoreReader<KvClient>,
   span: KvSpanOptions,
   findings: Findings,
 ): AsyncGenerator<DataKeys, void> {

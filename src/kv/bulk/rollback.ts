@@ -1,28 +1,31 @@
-import { keyAfter } from "../client/arguments/key-value-bytes.ts";
 import { boundsOf } from "../client/arguments/read-arguments.ts";
 import { hasCode } from "../client/calls/try-failure.ts";
 import { KvError } from "../client/errors.ts";
 import type { KvSpanOptions } from "../client/keys/transaction.ts";
-import type { KvClient } from "../client/kv-client.ts";
-import { MARKS_NAME } from "../document/marks.ts";
+import { KV_MAY_READ } from "../gen/kv.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
-import { mayRead } from "../protocol/model/allowance.ts";
 import type { Change } from "./change.ts";
-import { changesOfKeys, joinByKey, keysChangedAt, readableKeysChangedAt } from "./differences.ts";
+import { joinByKey, keysChangedAt, readableKeysChangedAt } from "./differences.ts";
 import { BulkError } from "./errors.ts";
 import type { Exclusions } from "./exclusions.ts";
 import type { Findings } from "./findings.ts";
 import { pagesOfRanges } from "./included-ranges.ts";
 import type { OwnedRanges } from "./isolated-write.ts";
-import { KeySet } from "./key-set.ts";
+import { isInRanges } from "./key-prefix.ts";
+import type { MarkRules } from "./marks/mark-plan.ts";
+import { markedDirectoryOf, marksIn } from "./marks/stored-marks.ts";
 import type { Plan } from "./plan.ts";
-import { restoreMarks } from "./restore-marks.ts";
 import { SiblingCheck } from "./separators.ts";
-import { type EntryPage, hasValue, StoreReader } from "./store-reader.ts";
-import { CONCURRENT_DIRECTORIES, directoriesOf, markedDirectoryOf } from "./stored-marks.ts";
+import { type BulkClient, type EntryPage, StoreReader } from "./store-reader.ts";
 import { readAhead } from "./streams.ts";
-import { isDistinctive, Undo, type UndoHistory } from "./undo.ts";
-import { type KeyVersions, restoreActionFor, type WritePolicy } from "./write-rules.ts";
+import { isRestored, Undo } from "./undo.ts";
+import {
+  type KeyVersions,
+  type RestoreAction,
+  type RestoreObstacle,
+  restoreActionFor,
+  type WritePolicy,
+} from "./write-rules.ts";
 
 export interface RollbackRequest {
   /** The revision to return to, or the one to reverse. */
@@ -37,10 +40,10 @@ export interface RollbackRequest {
   readonly exclusions: Exclusions;
   readonly policy: WritePolicy;
   readonly allowsBatches: boolean;
+  /** Receives the keys that cannot be restored. They are then no findings, and do not stop the change. */
+  readonly onSkipped?: (key: Buffer, reason: RestoreObstacle) => void;
+  readonly txn?: Change["txn"];
 }
-
-/** Lists the keys to restore, page by page. */
-type Versions = () => AsyncIterable<readonly KeyVersions[]>;
 
 /** Restores earlier values from the history. */
 export class Rollback implements Change {
@@ -48,17 +51,28 @@ export class Rollback implements Change {
   readonly allowsBatches: boolean;
   readonly isRetried = false;
   readonly owned: OwnedRanges | undefined;
+  readonly markRules: MarkRules;
+  readonly txn: Change["txn"];
   private readonly request: RollbackRequest;
-  private readonly bounds: KeySpan;
+  private reversal: Promise<Undo> | undefined;
+  private later: ReadonlyMap<string, number | undefined> | undefined;
   private startRevision: Promise<number> | undefined;
 
-  constructor(kv: KvClient, request: RollbackRequest) {
-    const { isUndo, ranges, exclusions } = request;
+  /** @param startRevision  the revision to plan against, if it is not the current revision */
+  constructor(kv: BulkClient, request: RollbackRequest, startRevision?: number) {
+    const { revision, isUndo, ranges, exclusions } = request;
     this.reader = new StoreReader(kv);
     this.request = request;
-    this.bounds = boundsOf(request.span ?? {});
     this.allowsBatches = request.allowsBatches;
+    this.txn = request.txn;
     this.owned = isUndo ? undefined : { ranges, wouldDelete: ({ key }) => !exclusions.has(key) };
+    this.markRules = {
+      describes: (_, key) => isInRanges(ranges, key),
+      restores: this.pastRevision,
+      unchangedSince: isUndo ? revision : undefined,
+      exclusions,
+    };
+    if (startRevision !== undefined) this.startRevision = Promise.resolve(startRevision);
   }
 
   start(): Promise<number> {
@@ -72,44 +86,88 @@ export class Rollback implements Change {
     if (revision > current) throw new BulkError({ code: "futureRevision", revision, current });
     if (isUndo) {
       try {
-        const keys = await this.keysToUndo(current);
-        const versions: Versions = () => this.undoOf(keys).versions(current);
-        yield* this.restore(plan, versions, await this.checkOtherKeys(plan, keys));
+        yield* this.undo(plan);
       } catch (error) {
         throw hasCode(error, "COMPACTED") ? new BulkError({ code: "undoCompacted", revision }) : error;
       }
       // An undo has tried the patterns only on the keys of its revision.
       await exclusions.tryOn(pagesOfRanges(this.reader, ranges, { revision: current }));
     } else {
-      yield* this.restore(plan, () =>
+      plan.marks.listed = ranges;
+      yield* this.restore(
+        plan,
         joinByKey(readAhead(this.pagesAt(revision)), readAhead(this.pagesAt(current))),
       );
     }
-    exclusions.reportUnmatched(plan.findings);
   }
 
-  /** @param movedIn  values that the revision to undo has deleted outside the selection */
-  private async *restore(plan: Plan, versions: Versions, movedIn?: KeySet): AsyncGenerator<number> {
-    const { exclusions, prefix } = this.request;
+  async review({ findings }: Plan): Promise<void> {
+    this.request.exclusions.reportUnmatched(findings);
+  }
+
+  /** For an undo, returns the result of `Undo.laterChanges`. */
+  async laterChanges(last: number): Promise<ReadonlyMap<string, number | undefined>> {
+    this.later ??= await (await this.undoOfRevision()).laterChanges(last);
+    return this.later;
+  }
+
+  private get pastRevision(): number {
+    return this.request.revision - Number(this.request.isUndo);
+  }
+
+  private isSelected(key: Buffer): boolean {
+    return isInRanges(this.request.ranges, key) && !this.request.exclusions.has(key);
+  }
+
+  /** @throws BulkError if the revision changed no selected key */
+  private undoOfRevision(): Promise<Undo> {
+    const { reader } = this;
+    const { revision, ranges } = this.request;
+    this.reversal ??= Promise.all(ranges.map((range) => keysChangedAt(reader, range, revision))).then(
+      (changed) => {
+        const keys = changed.flat().filter((key) => this.isSelected(key));
+        if (keys.length === 0) throw new BulkError({ code: "nothingToUndo", revision });
+        return new Undo(reader, revision, keys);
+      },
+    );
+    return this.reversal;
+  }
+
+  private async *undo(plan: Plan): AsyncGenerator<number> {
+    const undo = await this.undoOfRevision();
+    await Promise.all([this.laterChanges(plan.revision), this.reportOtherKeys(plan.findings)]);
+    yield* this.restore(plan, undo.versions(plan.revision));
+    for (const entry of await undo.retypedKeys(plan.revision, (key) => this.isSelected(key)))
+      plan.keep(entry);
+  }
+
+  private async *restore(
+    plan: Plan,
+    versions: AsyncIterable<readonly KeyVersions[]>,
+  ): AsyncGenerator<number> {
+    const { exclusions, prefix, onSkipped } = this.request;
     const { findings } = plan;
     const policy = { ...this.request.policy, replacesUnknown: true };
     const siblings = new SiblingCheck(prefix);
-    const partlySelected = new Set(await this.directoriesAbove());
-    for await (const page of versions()) {
+    for await (const page of versions) {
       for (const pair of page) {
         const { past, current } = pair;
         const key = (past ?? current)?.key;
-        const action = key !== undefined && exclusions.has(key) ? "excluded" : restoreActionFor(pair, policy);
+        if (key !== undefined && this.holdsMarks(key, pair)) {
+          plan.marks.visit(markedDirectoryOf(key)!);
+          continue;
+        }
+        const action = key !== undefined && exclusions.has(key) ? "excluded" : this.actionFor(pair, policy);
         const isWritten = action === "restore" || action === "delete";
-        // A key of marks may also hold those of an excluded key.
-        const directory = isWritten && !exclusions.isEmpty ? markedDirectoryOf(key!) : undefined;
         if (action === "keep") plan.keep(current);
-        else if (directory !== undefined) partlySelected.add(directory);
-        else if (isWritten)
-          plan.add({ key: key!, value: past?.value, modRevision: current?.modRevision ?? 0 });
-        else findings.add(action, key);
-        if (isWritten && current !== undefined && movedIn?.has(current.value))
-          findings.add("halfOfMove", key);
+        else if (isWritten) {
+          const value = past && plan.valueOf(past, this.pastRevision);
+          plan.add({ key: key!, value, modRevision: current?.modRevision ?? 0 });
+        } else {
+          if (current !== undefined) plan.marks.record(current.key, "left");
+          if (onSkipped === undefined || action === "excluded") findings.add(action, key);
+          else onSkipped(key!, action);
+        }
         if (key !== undefined && !(past ?? current)!.isLock) siblings.add(key, isWritten);
       }
       yield page.length;
@@ -117,50 +175,26 @@ export class Rollback implements Change {
     // An undo reads only the keys of its revision, which need not include the prefix's own level.
     if (this.request.isUndo) await siblings.addStored(this.reader.kv, false);
     siblings.report(findings);
-    yield* this.restoreSomeMarks(plan, [...partlySelected]);
   }
 
-  /** Returns the directories whose marks can apply to the selected keys, but are stored outside the selection. */
-  private async directoriesAbove(): Promise<string[]> {
-    const { span, exclusions } = this.request;
-    const marksKeyOf = (path: string): Buffer => Buffer.from(path + MARKS_NAME);
-    const paths = directoriesOf(this.startText).filter(
-      (path) => span !== undefined && !this.isInSpan(marksKeyOf(path)) && !exclusions.has(marksKeyOf(path)),
-    );
-    if (paths.length === 0) return [];
-    // Trying to read them all would be logged as a denial, although the rollback is permitted.
-    const user = await this.reader.kv.access.whoami();
-    return paths.filter((path) =>
-      mayRead(user, { start: marksKeyOf(path), end: keyAfter(marksKeyOf(path)) }),
-    );
+  /** A key of marks counts as data only if its value is invalid, or if it is selected by its own name. */
+  private holdsMarks(key: Buffer, { past, current }: KeyVersions): boolean {
+    const { span } = this.request;
+    if (
+      markedDirectoryOf(key) === undefined ||
+      (span?.start !== undefined && key.equals(boundsOf(span).start))
+    )
+      return false;
+    return [past, current].every((entry) => entry === undefined || marksIn(entry.value) !== undefined);
   }
 
-  private async *restoreSomeMarks(plan: Plan, paths: readonly string[]): AsyncGenerator<number> {
-    const { revision, isUndo, exclusions } = this.request;
-    const restore = {
-      past: isUndo ? revision - 1 : revision,
-      last: isUndo ? revision : plan.revision,
-      current: plan.revision,
-      start: this.startText,
-      isSelected: (key: Buffer) => this.isInSpan(key) && !exclusions.has(key),
-    };
-    for (let at = 0; at < paths.length; at += CONCURRENT_DIRECTORIES) {
-      const some = paths.slice(at, at + CONCURRENT_DIRECTORIES);
-      const steps = (
-        await Promise.all(some.map((path) => restoreMarks(this.reader.kv, path, restore)))
-      ).flat();
-      for (const step of steps) plan.add(step);
-      yield steps.length;
-    }
-  }
-
-  private get startText(): string {
-    return Buffer.from(this.bounds.start).toString();
-  }
-
-  private isInSpan(key: Buffer): boolean {
-    const { start, end } = this.bounds;
-    return key.compare(start) >= 0 && (end.length === 0 || key.compare(end) < 0);
+  private actionFor(pair: KeyVersions, policy: WritePolicy): RestoreAction {
+    const key = (pair.past ?? pair.current)?.key;
+    const { later, request } = this;
+    if (key === undefined || !later?.has(key.toString("latin1"))) return restoreActionFor(pair, policy);
+    if (isRestored(pair)) return "keep";
+    const modRevision = later.get(key.toString("latin1"));
+    throw new BulkError({ code: "changedAgain", revision: request.revision, key, modRevision });
   }
 
   /** Reads the keys at a revision. Revision 0 is the empty store. It cannot be read, and counts as compacted when revision 1 is. */
@@ -171,62 +205,23 @@ export class Rollback implements Change {
     yield { entries: [], more: false, revision };
   }
 
-  /** @throws BulkError if the revision changed no selected key, or if one of its keys has changed again */
-  private async keysToUndo(current: number): Promise<Buffer[]> {
+  /** Reports that the revision to undo also changed keys that are not selected, as far as the user may read them. */
+  private async reportOtherKeys(findings: Findings): Promise<void> {
     const { reader } = this;
-    const { revision, ranges, exclusions, allowsBatches } = this.request;
-    const changed = await Promise.all(ranges.map((range) => keysChangedAt(reader, range, revision)));
-    const keys = changed.flat().filter((key) => !exclusions.has(key));
-    if (keys.length === 0) throw new BulkError({ code: "nothingToUndo", revision });
-    const later = await this.undoOf(keys).findConflict(current, allowsBatches);
-    if (later !== undefined) throw new BulkError({ code: "changedAgain", revision, ...later });
-    return keys;
-  }
-
-  private undoOf(keys: readonly Buffer[]): Undo {
-    const { reader } = this;
-    const history: UndoHistory = {
-      lookUp: (some, at) => reader.lookUp(some, { revision: at, values: true }),
-      changesOf: (some, first, last) => changesOfKeys(reader, some, first, last),
-    };
-    return new Undo(history, this.request.revision, keys);
-  }
-
-  /**
-   * Reports that the revision to undo also changed keys that are not selected, or are excluded. Returns the values that it
-   * deleted from these keys, and that are not back.
-   */
-  private async checkOtherKeys(
-    { findings, revision: now }: Plan,
-    keys: readonly Buffer[],
-  ): Promise<KeySet | undefined> {
-    const { span, exclusions } = this.request;
-    if (span === undefined && exclusions.isEmpty) return undefined;
+    const { span, exclusions, revision } = this.request;
+    if (span === undefined && exclusions.isEmpty) return;
     try {
-      const selected = new KeySet();
-      for (const key of keys) selected.add(key);
-      const others = (await this.allChangedKeys(findings)).filter((key) => !selected.has(key));
-      if (others.length === 0) return undefined;
-      findings.add("partialUndo", undefined, String(others.length));
-      const values = new KeySet();
-      for await (const { past, current } of this.undoOf(others).deletions(now))
-        if (!hasValue(current, past.value) && isDistinctive(past.value)) values.add(past.value);
-      return values;
+      const seesAll = await reader.may(KV_MAY_READ, boundsOf({}));
+      const keys = await (seesAll
+        ? keysChangedAt(reader, {}, revision)
+        : readableKeysChangedAt(reader.kv, revision));
+      if (!seesAll) findings.add("possiblyPartialUndo");
+      const others =
+        keys?.filter((key) => !this.isSelected(key) && markedDirectoryOf(key) === undefined) ?? [];
+      if (others.length > 0) findings.add("partialUndo", undefined, String(others.length));
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
-      if (!findings.has("partialUndo") && !findings.has("possiblyPartialUndo"))
-        findings.add("possiblyPartialUndo");
-      return undefined;
+      findings.add("possiblyPartialUndo");
     }
-  }
-
-  /** Returns the keys that the revision to undo changed, as far as the user may read them. */
-  private async allChangedKeys(findings: Findings): Promise<Buffer[]> {
-    const { reader, request } = this;
-    if (mayRead(await reader.kv.access.whoami(), boundsOf({})))
-      return keysChangedAt(reader, {}, request.revision);
-    const keys = await readableKeysChangedAt(reader.kv, request.revision);
-    findings.add("possiblyPartialUndo");
-    return keys ?? [];
   }
 }

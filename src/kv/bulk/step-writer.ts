@@ -4,6 +4,8 @@ import type { KvSpanOptions, KvTransaction } from "../client/keys/transaction.ts
 import { KV_LEASE_MIN_MS } from "../gen/kv.ts";
 import { processClock } from "../platform/process-clock.ts";
 import { spanAround } from "./key-prefix.ts";
+import type { MarkEdit } from "./marks/mark-plan.ts";
+import { addMarkWrites, MarkWriter } from "./marks/mark-writer.ts";
 import { type Plan, WriteCounts } from "./plan.ts";
 import { BATCH_BYTES, BATCH_STEPS, CONCURRENT_BATCHES, FAST_BATCH_MS } from "./policy.ts";
 import { bytesOf, checksOf, type Step } from "./steps.ts";
@@ -22,7 +24,7 @@ export function isConflict(error: unknown): boolean {
 }
 
 /** Adds the revision checks of steps to a transaction. */
-export function addChecks(txn: KvTransaction, steps: readonly Step[]): void {
+function addChecks(txn: KvTransaction, steps: readonly Step[]): void {
   for (const step of steps)
     for (const { key, modRevision } of checksOf(step)) txn.if(key).hasRevision(modRevision);
 }
@@ -32,17 +34,13 @@ export function addChecks(txn: KvTransaction, steps: readonly Step[]): void {
  * another.
  * @param granted  the new lease of each step that needs one
  */
-export function addWrites(
-  txn: KvTransaction,
-  steps: readonly Step[],
-  granted?: ReadonlyMap<Step, string>,
-): void {
+function addWrites(txn: KvTransaction, steps: readonly Step[], granted: ReadonlyMap<Step, string>): void {
   for (const { key, value, source } of steps) {
     if (value === undefined) txn.delete(key);
     if (source?.isMoved) txn.delete(source.key);
   }
   for (const step of steps) {
-    const lease = step.lease && (step.lease.id ?? granted?.get(step));
+    const lease = step.lease && (step.lease.id ?? granted.get(step));
     if (step.value !== undefined) txn.put(step.key, step.value, lease === undefined ? {} : { lease });
   }
 }
@@ -55,6 +53,11 @@ export class StepWriter {
   revision: number;
   private readonly reader: StoreReader;
   private readonly plan: Plan;
+  private readonly txn: () => KvTransaction;
+  private readonly marks: MarkWriter;
+  /** The edits of marks that belong to no step, and are still to be written. */
+  private loose: readonly MarkEdit[];
+  private isInBatches = false;
   private readonly running: Promise<void>[] = [];
   private batch: Step[] = [];
   private batchBytes = 0;
@@ -66,8 +69,11 @@ export class StepWriter {
   private concurrency = 1;
   private expectsEmptyRanges = true;
 
-  constructor(reader: StoreReader, plan: Plan) {
+  constructor(reader: StoreReader, plan: Plan, txn: () => KvTransaction = () => reader.kv.txn()) {
     this.reader = reader;
+    this.txn = txn;
+    this.marks = new MarkWriter(plan.marks);
+    this.loose = plan.marks.loose;
     this.plan = plan;
     this.revision = plan.revision;
   }
@@ -81,7 +87,6 @@ export class StepWriter {
     return this.commit(steps, (txn) => {
       if (unchanged === undefined) return addChecks(txn, steps);
       txn.if(unchanged).isUnchangedSince(this.plan.revision);
-      for (const { key, modRevision } of this.plan.conditions) txn.if(key).hasRevision(modRevision);
       for (const { key, modRevision } of steps) if (modRevision === 0) txn.if(key).hasRevision(0);
     });
   }
@@ -96,6 +101,7 @@ export class StepWriter {
 
   /** Queues steps for batches, and resolves when there is room for more. A step whose check fails is skipped. */
   async add(steps: readonly Step[]): Promise<void> {
+    this.isInBatches = true;
     for (const step of steps) {
       this.batch.push(step);
       this.batchBytes += bytesOf(step);
@@ -107,6 +113,17 @@ export class StepWriter {
   /** Resolves when all queued steps are applied or skipped. */
   flush(): Promise<void> {
     return this.send(1);
+  }
+
+  /** Writes the edits that no transaction has included. They change no type, so they do not count as a write. */
+  async writeLooseMarks(edits: readonly MarkEdit[] = this.loose): Promise<void> {
+    try {
+      if (edits.length > 0) await this.transact([], edits, () => {});
+    } catch (error) {
+      if (!isTooLarge(error) || edits.length === 1) throw error;
+      await this.writeLooseMarks(edits.slice(0, edits.length >> 1));
+      await this.writeLooseMarks(edits.slice(edits.length >> 1));
+    }
   }
 
   /** Waits for the batches in progress after a failure, so that the counts are final. */
@@ -195,17 +212,35 @@ export class StepWriter {
   }
 
   private async commit(steps: readonly Step[], guard: Guard): Promise<void> {
+    const edits = await this.marks.editsOf(steps);
+    // The keys of later batches may still need a mark that a loose edit removes.
+    const loose = this.isInBatches ? [] : this.loose;
+    let revision: number;
+    try {
+      revision = await this.transact(steps, [...edits, ...loose], guard);
+      if (loose.length > 0) this.loose = [];
+    } catch (error) {
+      if (loose.length === 0 || !isTooLarge(error)) throw error;
+      revision = await this.transact(steps, edits, guard);
+    }
+    for (const step of steps) this.counts.add(step);
+    this.transactions += 1;
+    this.revision = Math.max(this.revision, revision);
+  }
+
+  /** Commits one transaction, and returns its revision. */
+  private async transact(steps: readonly Step[], edits: readonly MarkEdit[], guard: Guard): Promise<number> {
     const { kv } = this.reader;
-    const txn = kv.txn();
-    guard(txn);
     const granted = new Map<Step, string>();
     try {
       await this.grantLeases(steps, granted);
-      addWrites(txn, steps, granted);
-      const { revision } = await txn.commit();
-      for (const step of steps) this.counts.add(step);
-      this.transactions += 1;
-      this.revision = Math.max(this.revision, revision);
+      return await this.marks.commit(edits, async (marks) => {
+        const txn = this.txn();
+        guard(txn);
+        addMarkWrites(txn, marks);
+        addWrites(txn, steps, granted);
+        return (await txn.commit()).revision;
+      });
     } catch (error) {
       // Revoke the new leases only if the transaction certainly failed. Otherwise, revoking could delete keys that it
       // wrote.

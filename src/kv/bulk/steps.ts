@@ -10,14 +10,21 @@ export interface RevisionCheck {
   readonly modRevision: number;
 }
 
-export interface Write {
+/** A value that is read from the history when it is written, so that a large plan need not hold it. */
+export interface StoredValue {
+  readonly key: Buffer;
+  readonly revision: number;
+  readonly length: number;
+}
+
+export interface Write<Value = Buffer> {
   readonly key: Buffer;
   /** The new value, or undefined to delete the key. */
-  readonly value: Buffer | undefined;
+  readonly value: Value | undefined;
 }
 
 /** One write with its conditions. For a move, it includes the deletion of the source. */
-export interface Step extends Write {
+export interface Step<Value = Buffer> extends Write<Value> {
   /** The revision that the key must still have, or undefined to write it without a check. */
   readonly modRevision: number | undefined;
   /** The key from which the value was taken, if the step depends on it. */
@@ -28,7 +35,9 @@ export interface Step extends Write {
   readonly mayYield?: boolean;
 }
 
-export function writesOf(step: Step): Write[] {
+export type PlannedStep = Step<Buffer | StoredValue>;
+
+export function writesOf<Value>(step: Step<Value>): Write<Value>[] {
   return step.source?.isMoved ? [step, { key: step.source.key, value: undefined }] : [step];
 }
 
@@ -37,11 +46,11 @@ export function checksOf({ key, modRevision, source }: Step): RevisionCheck[] {
   return source === undefined ? checks : [source, ...checks];
 }
 
-export function bytesOf({ key, value, source }: Step): number {
+export function bytesOf({ key, value, source }: PlannedStep): number {
   return key.length + (value?.length ?? 0) + (source?.isMoved ? source.key.length : 0);
 }
 
-/** Holds the steps of a plan until it has been checked. A large plan goes to a temporary file. */
+/** Holds the steps of a plan until it has been checked. A large plan goes to a temporary file, if there can be one. */
 export class StepLog implements AsyncDisposable {
   private readonly writer = new XdrWriter();
   private readonly file = new ScratchFile();
@@ -49,25 +58,39 @@ export class StepLog implements AsyncDisposable {
   private readonly pageBytes: number[] = [];
   private pageStart = 0;
   private pagesInFile = 0;
+  /** The size of the last page once its stored values have been read. */
+  private loadedBytes = 0;
+  private hasStoredValues = false;
+  private isFileUnusable = false;
 
-  add(step: Step): void {
-    const { writer } = this;
-    encodeStep(writer, step);
-    if (writer.position - this.pageStart >= BATCH_BYTES / 4) this.endPage();
+  add(step: PlannedStep): void {
+    encodeStep(this.writer, step);
+    const isStored = step.value !== undefined && !Buffer.isBuffer(step.value);
+    this.hasStoredValues ||= isStored;
+    if (isStored) this.loadedBytes += step.value!.length;
+    if (this.writer.position - this.pageStart >= BATCH_BYTES / 4 || this.loadedBytes >= BATCH_BYTES)
+      this.endPage();
   }
 
   /** Keeps the memory bounded. Call it after every few steps. */
   async spill(): Promise<void> {
-    if (this.writer.position < PLAN_MEMORY_BYTES) return;
+    if (this.writer.position < PLAN_MEMORY_BYTES || this.isFileUnusable) return;
     this.endPage();
-    await this.file.append(this.writer.view());
+    try {
+      await this.file.append(this.writer.view());
+    } catch (error) {
+      // The memory can hold keys without their values.
+      if (!this.hasStoredValues) throw error;
+      this.isFileUnusable = true;
+      return;
+    }
     this.writer.truncate(0);
     this.pageStart = 0;
     this.pagesInFile = this.pageBytes.length;
   }
 
   /** Yields the steps in their order, page by page. */
-  async *pages(): AsyncGenerator<Step[], void> {
+  async *pages(): AsyncGenerator<PlannedStep[], void> {
     this.endPage();
     let position = 0;
     for (const length of this.pageBytes.slice(0, this.pagesInFile)) {
@@ -92,6 +115,7 @@ export class StepLog implements AsyncDisposable {
     const { position } = this.writer;
     if (position > this.pageStart) this.pageBytes.push(position - this.pageStart);
     this.pageStart = position;
+    this.loadedBytes = 0;
   }
 }
 
@@ -101,17 +125,26 @@ const HAS_REVISION = 2;
 const HAS_SOURCE = 4;
 const HAS_LEASE = 8;
 const MAY_YIELD = 16;
+const IS_STORED = 32;
 
-function encodeStep(writer: XdrWriter, { key, value, modRevision, source, lease, mayYield }: Step): void {
+function encodeStep(
+  writer: XdrWriter,
+  { key, value, modRevision, source, lease, mayYield }: PlannedStep,
+): void {
   writer.uint32(
-    (value === undefined ? 0 : HAS_VALUE) |
+    (value === undefined ? 0 : Buffer.isBuffer(value) ? HAS_VALUE : IS_STORED) |
       (modRevision === undefined ? 0 : HAS_REVISION) |
       (source === undefined ? 0 : HAS_SOURCE) |
       (lease === undefined ? 0 : HAS_LEASE) |
       (mayYield ? MAY_YIELD : 0),
   );
   writer.varOpaque(key, KV_ITEM_MAX);
-  if (value !== undefined) writer.varOpaque(value, KV_ITEM_MAX);
+  if (Buffer.isBuffer(value)) writer.varOpaque(value, KV_ITEM_MAX);
+  else if (value !== undefined) {
+    writer.varOpaque(value.key, KV_ITEM_MAX);
+    writer.uhyperNumber(value.revision);
+    writer.uint32(value.length);
+  }
   if (modRevision !== undefined) writer.uhyperNumber(modRevision);
   if (source !== undefined) {
     writer.varOpaque(source.key, KV_ITEM_MAX);
@@ -124,18 +157,23 @@ function encodeStep(writer: XdrWriter, { key, value, modRevision, source, lease,
   }
 }
 
-function decodeSteps(page: Uint8Array): Step[] {
+function decodeSteps(page: Uint8Array): PlannedStep[] {
   const reader = new XdrReader(page);
   const bytes = (): Buffer => {
     const { buffer, byteOffset, length } = reader.varOpaque(KV_ITEM_MAX);
     return Buffer.from(buffer, byteOffset, length);
   };
-  const steps: Step[] = [];
+  const stored = (): StoredValue => ({
+    key: bytes(),
+    revision: reader.uhyperNumber(),
+    length: reader.uint32(),
+  });
+  const steps: PlannedStep[] = [];
   while (reader.remaining > 0) {
     const bits = reader.uint32();
     steps.push({
       key: bytes(),
-      value: bits & HAS_VALUE ? bytes() : undefined,
+      value: bits & HAS_VALUE ? bytes() : bits & IS_STORED ? stored() : undefined,
       modRevision: bits & HAS_REVISION ? reader.uhyperNumber() : undefined,
       source:
         bits & HAS_SOURCE

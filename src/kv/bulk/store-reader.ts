@@ -6,8 +6,17 @@ import { type KvEntry, listEntries } from "../client/keys/entries.ts";
 import type { KvSpanOptions } from "../client/keys/transaction.ts";
 import type { KvClient } from "../client/kv-client.ts";
 import { KV_ENTRIES, KV_WHOAMI, KvConsistency, type KvHeader } from "../gen/kv.ts";
+import type { KeySpan } from "../protocol/arguments.ts";
+import { Allowance } from "../protocol/model/allowance.ts";
 import type { Findings } from "./findings.ts";
 import { spanAround } from "./key-prefix.ts";
+import type { StoredValue } from "./steps.ts";
+
+/** The calls that bulk changes make. */
+export interface BulkClient extends Pick<KvClient, "count" | "delivery" | "entry" | "list" | "log" | "txn"> {
+  readonly access: Pick<KvClient["access"], "whoami">;
+  readonly leases: Pick<KvClient["leases"], "grant" | "revoke">;
+}
 
 export interface EntryPage {
   readonly entries: readonly KvEntry[];
@@ -31,12 +40,18 @@ export function hasValue(entry: KvEntry | undefined, value: Buffer): boolean {
   return entry?.size === value.length && entry.value.equals(value);
 }
 
-/** Reads keys with their expiry, for bulk changes. */
-export class StoreReader {
-  readonly kv: KvClient;
-  private gateway: Promise<boolean> | undefined;
+/** Whether two entries are known to have the same value. An entry that was read without its value has none. */
+export function haveSameValue(a: KvEntry, b: KvEntry): boolean {
+  return a.size === b.size && hasValue(a, b.value);
+}
 
-  constructor(kv: KvClient) {
+/** Reads keys with their expiry, for bulk changes. */
+export class StoreReader<Client extends BulkClient = BulkClient> {
+  readonly kv: Client;
+  private gateway: Promise<boolean> | undefined;
+  private allowance: Promise<Allowance | undefined> | undefined;
+
+  constructor(kv: Client) {
     this.kv = kv;
   }
 
@@ -116,6 +131,27 @@ export class StoreReader {
       findings.add("startCompacted");
       return entries;
     }
+  }
+
+  /** Reads values that all have the same revision. */
+  async valuesOf(stored: readonly StoredValue[]): Promise<Buffer[]> {
+    const keys = stored.map(({ key }) => key);
+    const revision = stored[0]?.revision ?? 0;
+    const entries = await this.lookUp(keys, { values: true, revision }).catch(async (error: unknown) => {
+      // A key that has not changed since still has its value after a compaction.
+      const latest = hasCode(error, "COMPACTED") ? await this.lookUp(keys, { values: true }) : [undefined];
+      if (latest.every((entry) => entry !== undefined && entry.modRevision <= revision)) return latest;
+      throw error;
+    });
+    return entries.map((entry) => entry!.value);
+  }
+
+  /** Whether the user has a permission for all keys of a range. Trying it out would be logged as a denial. */
+  async may(right: number, span: KeySpan): Promise<boolean> {
+    this.allowance ??= this.kv.access
+      .whoami()
+      .then(({ unrestricted, rights }) => (unrestricted ? undefined : new Allowance(rights)));
+    return (await this.allowance)?.gapIn(span, right) === undefined;
   }
 
   /** Returns true if the server is a gateway to etcd. */

@@ -1,90 +1,96 @@
-/** The reversal of one revision. `Rollback` applies it as a change of any size, and `AtomicUndo` as one transaction. */
+/** Finds what the reversal of one revision must do. `Rollback` plans it. */
 import type { KvEntry } from "../client/keys/entries.ts";
+import { nameOfEntry } from "../document/marks.ts";
 import { expiryOf } from "../protocol/model/expiry.ts";
-import { hasValue } from "./store-reader.ts";
+import { changesOfKeys } from "./differences.ts";
+import { markedDirectoryOf, StoredMarks } from "./marks/stored-marks.ts";
+import { BATCH_BYTES, BATCH_STEPS } from "./policy.ts";
+import { haveSameValue, type StoreReader } from "./store-reader.ts";
 import type { KeyVersions } from "./write-rules.ts";
-
-export interface KeyChange {
-  readonly key: Buffer<ArrayBuffer>;
-  /** Undefined for a deletion that was found by comparing two revisions. */
-  readonly modRevision: number | undefined;
-}
-
-/** The reads that an undo needs. */
-export interface UndoHistory {
-  /** Returns each key's entry at a revision. The values may be omitted if nothing compares them. */
-  lookUp(keys: readonly Buffer[], revision: number): Promise<readonly (KvEntry | undefined)[]>;
-  /** Yields the changes of sorted keys from revision `first` through `last`, and possibly those of other keys. */
-  changesOf(keys: readonly Buffer[], first: number, last: number): AsyncIterable<KeyChange>;
-}
-
-/** The number of keys that are read at a time, so that large values do not fill the memory. */
-const PAGE_KEYS = 32;
-
-/** Values that so many keys have that an equal one is no sign of a move. */
-const COMMON_VALUES: readonly Buffer[] = ["", "true", "false"].map((text) => Buffer.from(text));
-
-/** Whether a value that a revision deleted from one key and wrote to another has probably been moved. */
-export function isDistinctive(value: Buffer): boolean {
-  return !COMMON_VALUES.some((common) => common.equals(value));
-}
 
 /** The reversal of one revision's changes to some keys. */
 export class Undo {
-  readonly revision: number;
-  private readonly history: UndoHistory;
+  private readonly reader: StoreReader;
+  private readonly revision: number;
   private readonly keys: readonly Buffer[];
 
   /** @param keys  keys that the revision changed, in sorted order */
-  constructor(history: UndoHistory, revision: number, keys: readonly Buffer[]) {
-    this.history = history;
+  constructor(reader: StoreReader, revision: number, keys: readonly Buffer[]) {
+    this.reader = reader;
     this.revision = revision;
     this.keys = keys;
   }
 
   /**
-   * Returns a later change of one of the keys, up to revision `last`. It searches the history, because a key's state
-   * would not show a put that was followed by a deletion.
-   * @param resumes  whether to accept a change that has restored the old value, as an interrupted undo does
+   * Returns the first later change of each key up to revision `last`, by key in Latin-1. It searches the history, because a
+   * key's state would not show a put that was followed by a deletion. The revision of a deletion can be unknown.
    */
-  async findConflict(last: number, resumes: boolean = false): Promise<KeyChange | undefined> {
-    const unchanged = new Set(this.keys.map((key) => key.toString("latin1")));
-    for await (const change of this.history.changesOf(this.keys, this.revision + 1, last)) {
-      if (!unchanged.delete(change.key.toString("latin1"))) continue;
-      const isResumed = resumes && (await this.read([change.key], last)).every(isRestored);
-      if (!isResumed) return change;
+  async laterChanges(last: number): Promise<Map<string, number | undefined>> {
+    const own = new Set(this.keys.map((key) => key.toString("latin1")));
+    const later = new Map<string, number | undefined>();
+    for await (const { key, modRevision } of changesOfKeys(this.reader, this.keys, this.revision + 1, last)) {
+      const name = key.toString("latin1");
+      if (own.has(name)) later.set(name, modRevision && Math.min(modRevision, later.get(name) ?? last));
     }
-    return undefined;
-  }
-
-  /** Yields the keys as they were before the revision and at revision `current`, page by page. */
-  async *versions(current: number): AsyncGenerator<KeyVersions[], void> {
-    for (let at = 0; at < this.keys.length; at += PAGE_KEYS)
-      yield await this.read(this.keys.slice(at, at + PAGE_KEYS), current);
+    return later;
   }
 
   /**
-   * Yields the keys that the revision deleted, as they were before it and at revision `current`. A move may have taken
-   * their values to other keys.
+   * Yields the keys as they were before the revision and at revision `last`, page by page. It reads only the values that may
+   * be equal, so that a revision of any size costs little memory.
    */
-  async *deletions(current: number): AsyncGenerator<KeyVersions & { readonly past: KvEntry }, void> {
-    for await (const page of this.versions(this.revision)) {
-      const deleted = page.flatMap((versions) => (versions.current === undefined && versions.past) || []);
-      const keys = deleted.map(({ key }) => key);
-      const entries = await this.history.lookUp(keys, current);
-      yield* deleted.map((past, at) => ({ past, current: entries[at] }));
+  async *versions(last: number): AsyncGenerator<KeyVersions[], void> {
+    const isCompared = ({ past, current }: KeyVersions): boolean =>
+      past?.size === current?.size || markedDirectoryOf((past ?? current)!.key) !== undefined;
+    for (let at = 0; at < this.keys.length; at += BATCH_STEPS) {
+      const page = await this.read(this.keys.slice(at, at + BATCH_STEPS), last, false);
+      const unread = page.filter((pair) => (pair.past ?? pair.current) !== undefined && isCompared(pair));
+      yield [...new Set(page).difference(new Set(unread))];
+      while (unread.length > 0) {
+        const some: KvEntry[] = [];
+        for (let bytes = 0; bytes < BATCH_BYTES && unread.length > 0; bytes += some.at(-1)!.size) {
+          const { past, current } = unread.shift()!;
+          some.push((past ?? current)!);
+        }
+        yield await this.read(
+          some.map(({ key }) => key),
+          last,
+          true,
+        );
+      }
     }
   }
 
-  private async read(keys: readonly Buffer[], revision: number): Promise<KeyVersions[]> {
-    // Revision 0 is the empty store, and cannot be read.
-    const past = this.revision === 1 ? [] : await this.history.lookUp(keys, this.revision - 1);
-    const current = await this.history.lookUp(keys, revision);
+  /** Returns the keys whose marks the revision changed without writing the keys, as release 2.0 did, and that are unchanged since. */
+  async retypedKeys(last: number, isSelected: (key: Buffer) => boolean): Promise<KvEntry[]> {
+    const { reader, revision } = this;
+    const directories = [...new Set(this.keys.flatMap((key) => markedDirectoryOf(key) ?? []))];
+    const marksAt = (at: number): Promise<StoredMarks> => new StoredMarks(reader, at).read(directories);
+    const [before, after] = await Promise.all([marksAt(revision - 1), marksAt(revision)]);
+    const names = new Set(
+      before.differencesTo(after).map(([directory, name]) => directory + nameOfEntry(name)),
+    );
+    const unwritten = names.difference(new Set(this.keys.map(String)));
+    const keys = Array.from(unwritten, (key) => Buffer.from(key)).filter(
+      (key) => key.length > 0 && isSelected(key),
+    );
+    const entries = await reader.lookUp(keys.sort(Buffer.compare), { revision: last });
+    return entries.flatMap((entry) => (entry !== undefined && entry.modRevision < revision ? entry : []));
+  }
+
+  private async read(keys: readonly Buffer[], revision: number, values: boolean): Promise<KeyVersions[]> {
+    const { reader } = this;
+    const [past, current] = await Promise.all([
+      // Revision 0 is the empty store, and cannot be read.
+      this.revision === 1 ? [] : reader.lookUp(keys, { revision: this.revision - 1, values }),
+      reader.lookUp(keys, { revision, values }),
+    ]);
     return keys.map((_, at) => ({ past: past[at], current: current[at] }));
   }
 }
 
-function isRestored({ past, current }: KeyVersions): boolean {
+/** Whether a key has its earlier value again. */
+export function isRestored({ past, current }: KeyVersions): boolean {
   if (past === undefined || current === undefined) return past === current;
-  return hasValue(current, past.value) && expiryOf(current) === "permanent";
+  return haveSameValue(past, current) && expiryOf(current) === "permanent";
 }

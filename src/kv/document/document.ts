@@ -4,13 +4,15 @@
  */
 import { isUtf8 } from "node:buffer";
 import { DocumentError, quoteKey } from "./document-error.ts";
-import { directoryOfMarksKey, type Marks, parseMarks } from "./marks.ts";
+import { directoryOfMarksKey, type Marks, parseMarks, unquotedEntryOf } from "./marks.ts";
 
 export type DocumentNode = DocumentMap | DocumentValue;
 
 export interface DocumentMap {
   readonly kind: "map";
   readonly entries: Map<string, DocumentNode>;
+  /** The names that had no quotes in YAML, although they look like another type. */
+  unquotedNames?: Set<string>;
 }
 
 /** The value of one key. */
@@ -67,7 +69,8 @@ export function documentOf(prefix: Uint8Array | string, pairs: Iterable<Document
       throw new DocumentError("TOO_DEEP", key, `is nested more than ${DEPTH_MAX} levels deep`);
     const { directory, name } = path.pop()!;
     const mark = marks.get(directory)?.get(name);
-    const parent = path.reduce((map, step) => innerMap(map, step.name), root);
+    const parent = path.reduce((map, step) => innerMap(withStyleOf(step, map, marks), step.name), root);
+    withStyleOf({ directory, name }, parent, marks);
     const isFolderKey = name === "" && text === "" && mark === undefined;
     if (!isFolderKey) addValue(parent, name, { kind: kindOf(text, mark), text, key, mark });
   }
@@ -79,7 +82,11 @@ export function documentOf(prefix: Uint8Array | string, pairs: Iterable<Document
  * @param start  the length of the document's prefix
  * @param marks  the marks of each directory
  */
-export function pathOf(key: string, start: number, marks: ReadonlyMap<string, Marks>): PathStep[] {
+export function pathOf(
+  key: string,
+  start: number,
+  marks: Pick<ReadonlyMap<string, Marks>, "get">,
+): PathStep[] {
   const path: PathStep[] = [];
   for (let at = start; at <= key.length;) {
     const directory = key.slice(0, at);
@@ -99,7 +106,7 @@ export function kindOf(text: string, mark?: string): DocumentValue["kind"] {
   if (mark === "string") return "string";
   if (mark === "null" && text === "") return "null";
   if (BOOLEAN.test(text)) return "boolean";
-  if (NUMBER.test(text)) return "number";
+  if (NUMBER.test(text) && Number.isFinite(Number(text))) return "number";
   return isListOrObject(text) ? "json" : "string";
 }
 
@@ -111,6 +118,17 @@ function isListOrObject(text: string): boolean {
   } catch {
     return false;
   }
+}
+
+/** Records in a map whether one of its names had no quotes. */
+function withStyleOf(
+  { directory, name }: PathStep,
+  map: DocumentMap,
+  marks: ReadonlyMap<string, Marks>,
+): DocumentMap {
+  if (marks.get(directory)?.has(unquotedEntryOf(name)))
+    map.unquotedNames = (map.unquotedNames ?? new Set<string>()).add(name);
+  return map;
 }
 
 function innerMap({ entries }: DocumentMap, name: string): DocumentMap {

@@ -10,7 +10,7 @@ export const MARKS_NAME = ".sundial-types";
 /** Marks that do not fit in one value continue in `.sundial-types.2`, and so on. */
 const MARKS_KEY = /\.sundial-types(?:\.\d+)?$/;
 /** The size of one key's marks. It is far below the largest value, because a server can have a lower limit. */
-const MARKS_BYTES_MAX = 64 << 10;
+export const MARKS_BYTES_MAX: number = 64 << 10;
 
 /** Returns the directory whose marks a key holds, or undefined if it is an ordinary key. */
 export function directoryOfMarksKey(key: string): string | undefined {
@@ -21,6 +21,19 @@ export function directoryOfMarksKey(key: string): string | undefined {
 /** Whether a key holds marks instead of data. */
 export function isMarksKey(key: Uint8Array): boolean {
   return MARKS_KEY.test(Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1"));
+}
+
+/**
+ * Returns the entry of the marks which records that YAML had no quotes around a name. No value can have the name of this
+ * entry, so a reader that does not know it still finds the mark of the value.
+ */
+export function unquotedEntryOf(name: string): string {
+  return name + MARKS_NAME;
+}
+
+/** Returns the name that an entry of the marks describes. */
+export function nameOfEntry(entry: string): string {
+  return entry.endsWith(MARKS_NAME) ? entry.slice(0, -MARKS_NAME.length) : entry;
 }
 
 /** Returns the key in which the marks of a key continue. */

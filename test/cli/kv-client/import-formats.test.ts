@@ -19,7 +19,11 @@ async function contents(kv: KvClient): Promise<string[]> {
 
 for (const [format, text, marks] of [
   ["env", "db/host=x\nport=080\n", ['app/.sundial-types={"port":"variable"}']],
-  ["json", '{"db":{"host":"x"},"port":"080"}', []],
+  [
+    "json",
+    '{"db":{"host":"x"},"port":"080"}',
+    ['app/.sundial-types={"port":"string"}', 'app/db/.sundial-types={"host":"string"}'],
+  ],
   ["yaml", "db:\n  host: x\nport: 080\n", ['app/.sundial-types={"port":"unquoted"}']],
 ] as const)
   test(`--format=${format} works with --dry-run --diff, --delete-others and the undo`, () =>
@@ -74,7 +78,8 @@ for (const [what, text, options, stale] of [
       await server.kv.put(stale, "old");
       const args = ["import", "--format=yaml", fileWith(text), ...options, "--delete-others"];
       assert.is((await runKvClient(server, args)).exitCode, 0);
-      assert.match(String(await contents(server.kv)), /^app\/name=[^,]*$/);
+      const pairs = (await contents(server.kv)).filter((pair) => !pair.includes(".sundial-types="));
+      assert.match(String(pairs), /^app\/name=[^,]*$/);
     }));
 
 const REGISTRIES = "name: shop\nregistries:\n  '//npm.example':\n    auth: true\n";

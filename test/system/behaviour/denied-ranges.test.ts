@@ -184,12 +184,16 @@ test("lease keys lists the keys that the user may read, and reports the others",
   assert.match((await as("ann", `lease keys ${id}`, 1)).stderr, `there is no lease ${id}`);
 });
 
-test("an undo of a move's target is refused for a user who may not read the whole store", async () => {
-  await as("ann", "put ann/from/pw secret");
-  const { revision } = JSON.parse((await as("ann", "-o json mv ann/from/pw ann/to/pw")).stdout);
-  assert.match((await as("ann", `rollback --undo ${revision} --prefix ann/to/`, 2)).stderr, "only copy");
-  for (const key of ["ann/from/pw", "ann/to/pw"]) await as("ann", `rollback --undo ${revision} ${key}`);
-  assert.equal(await lines("ann", "get ann/from/pw"), ["secret"]);
+test("a value that needs no mark needs no permission for the marks, and one that needs it is denied", async () => {
+  await as("root", "access grant user:ann read,write shop/greeting");
+  const importing = (value: unknown): string => {
+    const path = join(scratchDirectory(), "values.json");
+    writeFileSync(path, JSON.stringify({ greeting: value }));
+    return `import ${path} --format json --add-prefix shop/`;
+  };
+  await as("ann", importing("hello"));
+  await as("ann", importing("2041"), 4);
+  assert.equal(await lines("root", "range --prefix shop/"), ["shop/greeting\thello"]);
 });
 
 test.run();

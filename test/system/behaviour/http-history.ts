@@ -62,30 +62,29 @@ export const HISTORY_BEHAVIOURS: Record<string, HttpBehaviour> = {
     assert.equal(await stored(kv, "beside/"), ["beside/cfg-dev/a=1"]);
   },
 
-  async "an undo of a move's targets is refused until its sources are back"(a, _b, kv) {
-    await kv.txn().put("half/old/a", "one").put("half/old/b", "two").put("half/kept/b", "was").commit();
-    const move = kv.txn().delete("half/old/a").put("half/new/a", "one");
-    // The value under `same-size/` has not been moved.
-    move.delete("half/old/b").put("half/kept/b", "two").put("half/same-size/a", "six");
-    const path = `undo?revision=${(await move.commit()).revision}&prefix=half/`;
-    for (const method of ["GET", "POST"])
-      for (const movedKey of ["half/new/a", "half/kept/b"]) {
-        const { status, json } = await a.ask(`${method} ${path}${movedKey.split("/")[1]}/`);
-        assert.equal([status, json.code, json.movedKey], [409, "CONFLICT", movedKey]);
-      }
-    assert.is((await a.ask(`GET ${path}`)).status, 200);
-    for (const directory of ["same-size/", "old/", "new/", "kept/"])
-      assert.is((await a.ask(`POST ${path}${directory}`)).status, 200);
-    assert.equal(await stored(kv, "half/"), ["half/kept/b=was", "half/old/a=one", "half/old/b=two"]);
+  async "an undo skips the keys that have their earlier values again, also if it is repeated"(a, b, kv) {
+    await kv.txn().put("half/replicas", "2").put("half/retries", "3").commit();
+    const { revision } = await kv.txn().put("half/replicas", "3").delete("half/retries").commit();
+    const path = `undo?revision=${revision}&prefix=half/`;
+    assert.is((await a.ask(`POST ${path}replicas`)).json.otherKeys, 1);
+    const sent = { headers: { "idempotency-key": "undo the rest" } };
+    const { json } = await a.ask(`POST ${path}`, sent);
+    assert.equal(json.restored, [{ key: "half/retries" }]);
+    assert.equal((await b.ask(`POST ${path}`, sent)).json, json);
+    assert.match((await a.ask(`POST ${path}`)).json.detail, "nothing is left to undo");
+    assert.equal(await stored(kv, "half/"), ["half/replicas=2", "half/retries=3"]);
   },
 
-  async "a source with another value is not back, and an equal flag is no move"(a, _b, kv) {
-    await kv.txn().put("reused/old", "secret").put("reused/legacy", "true").commit();
-    const txn = kv.txn().delete("reused/old").put("reused/new", "secret");
-    const { revision } = await txn.delete("reused/legacy").put("reused/beta", "true").commit();
-    await kv.put("reused/old", "preset");
-    assert.is(await a.outcome(`POST undo?revision=${revision}&prefix=reused/new`), "409 CONFLICT");
-    assert.is(await a.outcome(`POST undo?revision=${revision}&prefix=reused/beta`), "200");
+  async "an undo keeps the mark of a later setting, and lists no key of marks"(a, b, kv) {
+    const marks = "later/.sundial-types";
+    await kv.txn().put(marks, '{"tag":"string"}').put("later/tag", "1.10").commit();
+    const { revision } = await kv.txn().delete(marks).put("later/tag", "1.2").commit();
+    await kv.txn().put(marks, '{"new":"string"}').put("later/new", "3.0").commit();
+    const sent = { headers: { "idempotency-key": "undo beside a mark" } };
+    const { json } = await a.ask(`POST undo?revision=${revision}`, sent);
+    assert.equal([json.restored, json.deleted], [[{ key: "later/tag" }], []]);
+    assert.equal((await b.ask(`POST undo?revision=${revision}`, sent)).json, json);
+    assert.is(String((await kv.get(marks))?.value), '{"new":"string","tag":"string"}');
   },
 
   async "an undo of some keys restores their marks, also if it is repeated"(a, b, kv) {

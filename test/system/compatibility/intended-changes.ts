@@ -39,6 +39,13 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     today: '"featureLevel":17',
   },
   {
+    changelog: "keeps its quotes in an export",
+    kind: "command",
+    at: "export --prefix=document/ --format=yaml",
+    released: "key: app/a\nvalue: one",
+    today: 'key: "app/a"\nvalue: "one"',
+  },
+  {
     changelog: "Rolling upgrades from 1.4",
     kind: "idl",
     at: "raft.x",

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -159,7 +160,10 @@ func Typed(text, mark string) any {
 		return boolean
 	}
 	if (text[0] == '-' || isDigit(text[0])) && isDigit(text[len(text)-1]) && json.Valid([]byte(text)) {
-		return json.Number(text)
+		// Text that overflows a float, such as the commit id 61e9540, is no number.
+		if _, err := strconv.ParseFloat(text, 64); err == nil {
+			return json.Number(text)
+		}
 	}
 	if text[0] == '[' || text[0] == '{' {
 		if parsed := parseJSON(text); parsed != nil {

@@ -1,5 +1,7 @@
+import type { Plan } from "../../../kv/bulk/plan.ts";
 import type { Write } from "../../../kv/bulk/steps.ts";
 import type { StoreReader } from "../../../kv/bulk/store-reader.ts";
+import { nameOfEntry } from "../../../kv/document/marks.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData } from "../data-text.ts";
@@ -22,7 +24,10 @@ export function checkDryRunOptions({ dryRun, diff, exitCode }: DryRunOptions): v
 }
 
 /** Prints a line for each planned write. */
-export async function printWrites({ io, options }: CommandContext, writes: readonly Write[]): Promise<void> {
+export async function printWrites(
+  { io, options }: CommandContext,
+  writes: readonly Write<unknown>[],
+): Promise<void> {
   const lines = writes.map((write) =>
     options.output === "json"
       ? JSON.stringify({ change: kindOf(write), ...jsonData("key", write.key, options.hex) })
@@ -31,21 +36,27 @@ export async function printWrites({ io, options }: CommandContext, writes: reado
   if (lines.length > 0) await io.stdout.write(`${lines.join("\n")}\n`);
 }
 
-/** Prints the difference between each planned write and the key's value at `revision`. */
+/** Prints the difference between each planned write and the key's value at the plan's revision. */
 export async function printDiffs(
   { io: { stdout }, options: { hex, output } }: CommandContext,
   reader: StoreReader,
   writes: readonly Write[],
-  revision: number,
+  { revision, marks }: Plan,
 ): Promise<void> {
-  const { differenceJson, unifiedDiff } = await import("../output/unified-diff.ts");
+  const { differenceJson, unifiedDiff, withTypes } = await import("../output/unified-diff.ts");
   for (let first = 0; first < writes.length; first += DIFF_PAGE_KEYS) {
     const page = writes.slice(first, first + DIFF_PAGE_KEYS);
     const keys = page.map(({ key }) => key);
     // Revision 0 is the empty store. In a request, it would mean the latest revision.
     const stored = revision === 0 ? [] : await reader.lookUp(keys, { revision, values: true });
     for (const [at, write] of page.entries()) {
-      const difference = { key: write.key, before: stored[at], after: write.value && { value: write.value } };
+      const { key, value } = write;
+      const edits = marks.ofKeys.get(key.toString())?.filter(({ name }) => name === nameOfEntry(name)) ?? [];
+      const difference = withTypes(
+        { key, before: stored[at], after: value && { value } },
+        edits.find(({ before }) => before !== undefined)?.before,
+        edits.find(({ after }) => after !== undefined)?.after,
+      );
       await stdout.write(
         output === "json"
           ? `${JSON.stringify({ change: kindOf(write), ...differenceJson(difference, hex) })}\n`
@@ -55,6 +66,6 @@ export async function printDiffs(
   }
 }
 
-function kindOf({ value }: Write): "put" | "delete" {
+function kindOf({ value }: Write<unknown>): "put" | "delete" {
   return value === undefined ? "delete" : "put";
 }

@@ -36,10 +36,6 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
     "permanent values have replaced values that had a lease, which a rollback cannot restore",
     "read the old values with get --at and restore them with put --ttl, or keep the new ones with --exclude",
   ],
-  halfOfMove: [
-    "keys seem to have been moved here from outside the selection, and hold the only copy of their values",
-    "undo the whole revision, or undo their sources first; if nothing was moved, use --to with the revision before",
-  ],
   unknownExpiry: [
     "keys may have had a lease, which older servers did not record",
     "add --assume-permanent if they had none",

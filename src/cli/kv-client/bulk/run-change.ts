@@ -74,10 +74,10 @@ async function preview(
   await using plan = await Progress.of(context.io.stderr, "keys checked", (progress) =>
     planChange(change, { onPlanned: (keys) => progress.add(keys) }),
   );
-  for await (const steps of plan.steps.pages()) {
-    const writes = steps.flatMap(writesOf);
-    await (diff ? printDiffs(context, change.reader, writes, plan.revision) : printWrites(context, writes));
-  }
+  if (diff)
+    for await (const steps of plan.pages())
+      await printDiffs(context, change.reader, steps.flatMap(writesOf), plan);
+  else for await (const steps of plan.steps.pages()) await printWrites(context, steps.flatMap(writesOf));
   checkPlan(plan);
   if (!plan.fitsOneTransaction) await noteBatches(context, plan.revision);
   else if (plan.writes > ETCD_WRITES_MAX && (await change.reader.isGateway()))

@@ -1,5 +1,6 @@
 import { Exclusions } from "../../../kv/bulk/exclusions.ts";
 import { Findings } from "../../../kv/bulk/findings.ts";
+import { isInRanges } from "../../../kv/bulk/key-prefix.ts";
 import type { KvRangeOptions } from "../../../kv/client/arguments/call-options.ts";
 import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
 import type { KvPair } from "../../../kv/client/keys/results.ts";
@@ -9,6 +10,7 @@ import { printFindings } from "../bulk/findings-text.ts";
 import type { ExcludeOptions } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
 import { keyNotFound, parseData, quoteData } from "../data-text.ts";
+import { ChangedMarks } from "../output/changed-marks.ts";
 import { type Difference, differenceJson, unifiedDiff } from "../output/unified-diff.ts";
 import { resolveVersion } from "../time/key-version.ts";
 import { resolveRevision } from "../time/resolve.ts";
@@ -55,15 +57,27 @@ export async function diff(
   const exclusions = new Exclusions(exclude, excludeOptional);
   const ranges = (await exclusions.rangesToRead(kv, span)).map((range) => ({ ...range, withLocks }));
   let hasKeys = false;
-  for await (const difference of versions(kv, ranges, from, to)) {
-    hasKeys = true;
-    if (exclusions.has(difference.key) || isUnchanged(difference)) continue;
+  const marks = new ChangedMarks();
+  const print = async (plain: Difference): Promise<void> => {
+    const difference = marks.describe(plain);
+    if (exclusions.has(difference.key) || isUnchanged(difference)) return;
     await stdout.write(
       output === "json"
         ? `${JSON.stringify(differenceJson(difference, hex))}\n`
         : unifiedDiff(stdout, difference, hex),
     );
+  };
+  for await (const difference of versions(kv, ranges, from, to)) {
+    hasKeys = true;
+    if (!prefix || exclusions.has(difference.key) || !marks.take(difference)) await print(difference);
     if (stdout.isClosed) return;
+  }
+  // A key that precedes its marks may have changed only its type.
+  const keys = from === 0 ? [] : marks.undescribed.filter((key) => isInRanges(ranges, key));
+  const [olds, news] = await Promise.all([from, to].map((revision) => kv.getMany(keys, { revision })));
+  for (const [at, key] of keys.entries()) {
+    const difference = { key, before: olds![at], after: news![at] };
+    if (isUnchanged(difference)) await print(difference);
   }
   const findings = new Findings();
   exclusions.reportUnmatched(findings);
@@ -75,7 +89,12 @@ export async function diff(
 }
 
 function isUnchanged({ before, after }: Difference): boolean {
-  return before !== undefined && after !== undefined && before.value.equals(after.value);
+  return (
+    before !== undefined &&
+    after !== undefined &&
+    before.value.equals(after.value) &&
+    before.type === after.type
+  );
 }
 
 /** Returns a revision at which a key was as before its last change. For a new key it is 0, which is never compacted. */

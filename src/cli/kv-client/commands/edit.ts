@@ -8,12 +8,14 @@ import { JobProcesses } from "../../../base/os/job-processes.ts";
 import { IS_WINDOWS } from "../../../base/os/platform.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { startsWith } from "../../../kv/bulk/key-prefix.ts";
+import type { DocumentValue } from "../../../kv/document/document.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
 import { failureReport } from "../output/failure-report.ts";
 import { render } from "../output/output-format.ts";
 import type { Table } from "../output/table.ts";
+import { putTyped } from "../typed-put.ts";
 import { withCondition } from "../write-condition.ts";
 
 const NEWLINE = 0x0a;
@@ -22,7 +24,11 @@ const BOM = Buffer.from("\ufeff");
 const FORKED_MS = 1_000;
 const WAIT_ADVICE = 'some editors need an option to wait, as in EDITOR="code --wait"';
 
-export async function edit(context: CommandContext, keyText: string): Promise<void> {
+export async function edit(
+  context: CommandContext,
+  keyText: string,
+  { type }: { readonly type?: DocumentValue["kind"] },
+): Promise<void> {
   const { hex, output } = context.options;
   const key = parseData(keyText, hex);
   const kv = context.connect();
@@ -49,10 +55,15 @@ export async function edit(context: CommandContext, keyText: string): Promise<vo
     isQuiet = !hasUnsavedEdits && failure === undefined;
     if (failure !== undefined) throw new CommandFailure(ExitCode.NO, `nothing written: ${failure}`);
     const keepLease = entry?.lease !== undefined;
-    if (hasUnsavedEdits) {
-      const writing = withCondition(key, hex, entry?.modRevision ?? 0, (condition) =>
-        kv.put(key, value, { ...condition, keepLease }),
-      );
+    const ifRevision = entry?.modRevision ?? 0;
+    // An unchanged text can still get another type.
+    if (hasUnsavedEdits || (type !== undefined && entry !== undefined)) {
+      const writing =
+        type === undefined
+          ? withCondition(key, hex, ifRevision, (condition) =>
+              kv.put(key, value, { ...condition, keepLease }),
+            )
+          : putTyped(kv, Buffer.from(key), value, type, { ifRevision, keepLease });
       revision = (await context.io.orInterrupted(writing))?.revision;
       if (revision === undefined)
         throw new CommandFailure(

@@ -1,11 +1,13 @@
 import { changeJson, logEntryJson } from "../../../kv/client/keys/json-views.ts";
 import type { KvLogChange, KvLogEntry, KvLogOptions } from "../../../kv/client/keys/revision-log.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
+import { isMarksKey } from "../../../kv/document/marks.ts";
 import { KV_USER_MAX } from "../../../kv/gen/kv.ts";
 import { fitUri } from "../../../kv/protocol/long-uris.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, parseData } from "../data-text.ts";
+import { ChangedMarks } from "../output/changed-marks.ts";
 import { printList } from "../output/listing.ts";
 import { type Page, pageJson } from "../output/page-json.ts";
 import { paint } from "../output/paint.ts";
@@ -140,22 +142,34 @@ async function printJson(context: CommandContext, pages: Pages, values: boolean)
   }
 }
 
+/** Leaves out the keys of marks, unless the revision changed nothing else. */
+function shownChanges({ changes }: KvLogEntry): readonly KvLogChange[] {
+  const ofValues = changes.filter(({ key }) => !isMarksKey(key));
+  return ofValues.length > 0 ? ofValues : changes;
+}
+
+function differenceOf(change: KvLogChange): Difference {
+  return { key: change.key, before: change.previous, after: change.kind === "put" ? change : undefined };
+}
+
 /** Prints a line for each change. A terminal shows the revision, time and author only on a revision's first line. */
 async function printChanges(context: CommandContext, pages: Pages): Promise<void> {
   const { io, options } = context;
-  type Row = readonly [entry: KvLogEntry, change: KvLogChange];
+  type Row = readonly [entry: KvLogEntry, change: KvLogChange, isFirst: boolean];
   async function* rows(): AsyncGenerator<Page<Row>> {
     for await (const page of pages)
       yield {
         ...page,
-        items: page.items.flatMap((entry) => entry.changes.map((change): Row => [entry, change])),
+        items: page.items.flatMap((entry) =>
+          shownChanges(entry).map((change, at): Row => [entry, change, at === 0]),
+        ),
       };
   }
   await printList(context, rows(), {
     name: "changes",
     titles: [">REVISION", "TIME", "AUTHOR", "CHANGE", "KEY"],
-    cells: ([entry, change]) => {
-      const isRepeated = io.stdout.isTerminal && change !== entry.changes[0];
+    cells: ([entry, change, isFirst]) => {
+      const isRepeated = io.stdout.isTerminal && !isFirst;
       const heading = isRepeated ? ["", "", ""] : [String(entry.revision), ...stampCells(entry)];
       return [...heading, change.kind, formatData(change.key, options.hex)];
     },
@@ -189,9 +203,10 @@ async function printPatches(
       const heading = [`revision ${entry.revision}`, ...stampCells(entry)].join("\t");
       await stdout.write(`${separator}${paint(stdout, "yellow", heading)}\n`);
       separator = "\n";
-      for (const change of entry.changes) {
-        const after = change.kind === "put" ? change : undefined;
-        const plain = { key: change.key, before: change.previous, after };
+      const marks = new ChangedMarks();
+      for (const change of entry.changes) marks.take(differenceOf(change));
+      for (const change of shownChanges(entry)) {
+        const plain = marks.describe(differenceOf(change));
         // Scripts rely on the labels that a pipe gets.
         const shown = stdout.isTerminal
           ? await withLeases(context.connect(), plain, entry.revision, serializable)

@@ -7,6 +7,7 @@ import type { Command } from "commander";
 import type { KvPutOptions } from "../../../kv/client/arguments/call-options.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
+import type { DocumentValue } from "../../../kv/document/document.ts";
 import { KV_VALUE_MAX, type KvPutOk, type KvReplicasOk } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { REPLICAS_DISTANCE_MAX_MS, REPLICAS_TIMEOUT_MS } from "../../policy.ts";
@@ -20,6 +21,7 @@ import { withCondition } from "../write-condition.ts";
 
 export interface PutOptions {
   readonly ifRevision?: RevisionOrTime;
+  readonly type?: DocumentValue["kind"];
   readonly ifAbsent?: boolean;
   readonly ifExists?: boolean;
   /** The id of a lease. */
@@ -46,7 +48,7 @@ export async function put(
 ): Promise<void> {
   const toRun = commandAfterDashes(command, words);
   const { io } = context;
-  const { hex, output } = context.options;
+  const { hex } = context.options;
   requireJobOptions(options, toRun);
   const key = Buffer.from(parseData(keyText, hex));
   const value = valueText === "-" ? await readValue(io.stdin(), hex) : parseData(valueText, hex);
@@ -71,15 +73,32 @@ export async function put(
     return runRegistered(context, kv, { key, ttlMs: ttlMs!, put: putFirst, putAgain }, toRun, check);
   }
   const startMs = performance.now();
-  const ok = await putWith(kv, {
+  const binding = {
     ...(lease !== undefined && { lease }),
     ...(ttlMs !== undefined && { ttlMs }),
     ...(keepLease && { keepLease }),
-  });
+  };
+  const putTyped = async (type: DocumentValue["kind"]): Promise<KvPutOk> =>
+    (await import("../typed-put.ts")).putTyped(kv, key, Buffer.from(value), type, {
+      ...binding,
+      ifRevision,
+      ifExists,
+    });
+  const ok = await (options.type === undefined ? putWith(kv, binding) : putTyped(options.type));
   // Add the write's duration to the timeout for counting its replicas, because both requests use the same network.
   const timeoutMs =
     REPLICAS_TIMEOUT_MS + Math.min(Math.round(performance.now() - startMs), REPLICAS_DISTANCE_MAX_MS);
   const replicas = options.wait === false ? NOT_ASKED : await countReplicas(kv, ok, options.wait, timeoutMs);
+  await printResult(context, key, ok, replicas);
+}
+
+async function printResult(
+  context: CommandContext,
+  key: Buffer,
+  ok: KvPutOk,
+  replicas: Replication,
+): Promise<void> {
+  const { hex, output } = context.options;
   if (replicas.problem !== undefined) {
     await context.note(`the write succeeded, but its replicas could not be counted: ${replicas.problem}`);
   }
@@ -100,7 +119,7 @@ export async function put(
       ],
     }),
   });
-  await io.stdout.write(text);
+  await context.io.stdout.write(text);
 }
 
 function requireJobOptions({ ttl, check, checkInterval }: PutOptions, toRun: readonly string[]): void {

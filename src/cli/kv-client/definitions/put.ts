@@ -7,7 +7,7 @@ import { DEFAULT_REPLICAS_WAIT_MS } from "../../policy.ts";
 import { durationParser, parseLease, parseTtl } from "../arguments/option-values.ts";
 import { type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { ifRevisionOption } from "./shared-options.ts";
+import { ifRevisionOption, typeOption } from "./shared-options.ts";
 
 const CHECK_INTERVAL_MAX_MS = 3_600_000;
 
@@ -20,6 +20,7 @@ export function addPut(program: Command, run: Runner): void {
     .argument("<value>", "- reads it from standard input")
     .argument("[command...]", "a command to run; the key exists for as long as it runs (requires --ttl)")
     .usage("[options] <key> <value> [-- <command...>]")
+    .addOption(typeOption().conflicts("ttl"))
     .addOption(ifRevisionOption().conflicts("ifAbsent"))
     .option("--if-absent", "write only if the key does not exist")
     .addOption(

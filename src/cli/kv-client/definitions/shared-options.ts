@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from "commander";
 import { DEFAULT_TTL_MS } from "../../../kv/client/policy.ts";
 import type { ConventionName } from "../../../kv/document/conventions.ts";
+import type { DocumentValue } from "../../../kv/document/document.ts";
 import { parseTtl } from "../arguments/option-values.ts";
 import { Option } from "../arguments/typed-commander.ts";
 import { type RevisionOrTime, revisionOrTimeParser } from "../time/time-text.ts";
@@ -86,4 +87,11 @@ export function ifRevisionOption(): Option<"--if-revision <revision>", RevisionO
 
 export function ttlOption(text: string): Option<"--ttl <time>", number, number> {
   return new Option("--ttl <time>", text).argParser(parseTtl).default(DEFAULT_TTL_MS, "10s");
+}
+
+export function typeOption(): Option<"--type <type>", DocumentValue["kind"]> {
+  const types = ["string", "number", "boolean", "null", "json"] as const;
+  const description =
+    "the value's type in a document; without it, a string that a file had in quotes stays a string";
+  return new Option("--type <type>", description).choices(types);
 }

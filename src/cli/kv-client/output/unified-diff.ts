@@ -1,6 +1,7 @@
 import { structuredPatch } from "diff";
 import { kindOf } from "../../../kv/document/document.ts";
 import { indentJson } from "../../../kv/document/document-json.ts";
+import { effectOf } from "../../../kv/formats/config/config-marks.ts";
 import type { Output } from "../command-io.ts";
 import { formatData, isPrintable, jsonData } from "../data-text.ts";
 import { paint, type Style } from "./paint.ts";
@@ -10,6 +11,8 @@ interface Side {
   /** The revision that wrote the value, or undefined if a dry run has only planned the write. */
   readonly modRevision?: number;
   readonly hasLease?: boolean;
+  /** Set if a mark gives one of the sides another meaning than its text has. */
+  readonly type?: string;
 }
 
 /** A key before and after a change. A side is undefined if the key does not exist there. */
@@ -28,9 +31,26 @@ type Line = readonly [style: Style | undefined, text: string];
 const EDITS_MAX = 2_000;
 const STYLES: Readonly<Record<string, Style>> = { "-": "red", "+": "green" };
 
+/** Adds the types of the values to a difference, unless their marks have the same effect. */
+export function withTypes(
+  difference: Difference,
+  markBefore: string | undefined,
+  markAfter: string | undefined,
+): Difference {
+  const { key, before, after } = difference;
+  const old = markBefore && before && effectOf(markBefore, before.value.toString());
+  const now = markAfter && after && effectOf(markAfter, after.value.toString());
+  if (old === now) return difference;
+  const typed = (side: Side | undefined, effect: string | undefined): Side | undefined =>
+    side && { ...side, type: effect ?? kindOf(side.value.toString()) };
+  return { key, before: typed(before, old), after: typed(after, now) };
+}
+
 export function differenceJson({ key, before, after }: Difference, isHex: boolean): object {
   const sideJson = (side: Side | undefined): object | null =>
-    side === undefined ? null : { ...jsonData("value", side.value, isHex), modRevision: side.modRevision };
+    side === undefined
+      ? null
+      : { ...jsonData("value", side.value, isHex), modRevision: side.modRevision, type: side.type };
   return { ...jsonData("key", key, isHex), before: sideJson(before), after: sideJson(after) };
 }
 
@@ -61,8 +81,9 @@ export function unifiedDiff(output: Output, { key, before, after }: Difference, 
 
 function labelOf(side: Side | undefined): string {
   if (side === undefined) return "no such key";
-  if (side.modRevision === undefined) return "planned";
-  return `revision ${side.modRevision}${side.hasLease ? ", with a TTL" : ""}`;
+  const type = side.type === undefined ? "" : `, ${side.type}`;
+  if (side.modRevision === undefined) return `planned${type}`;
+  return `revision ${side.modRevision}${type}${side.hasLease ? ", with a TTL" : ""}`;
 }
 
 /** If both sides are a JSON list on one line, returns them with one item on each line, so that a small change looks small. */

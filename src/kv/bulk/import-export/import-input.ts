@@ -1,6 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { quoteData } from "../../../base/quote-data.ts";
 import type { KvEntry } from "../../client/keys/entries.ts";
+import { MARKS_NAME, type Marks } from "../../document/marks.ts";
 import { LineError } from "../../formats/line-error.ts";
 import { KV_KEY_MAX, KV_VALUE_MAX } from "../../gen/kv.ts";
 import { expiryOf } from "../../protocol/model/expiry.ts";
@@ -8,6 +9,7 @@ import { Exclusions } from "../exclusions.ts";
 import type { Findings, Reason } from "../findings.ts";
 import { type PrefixChange, startsWith, withPrefixChanged } from "../key-prefix.ts";
 import { KeySet } from "../key-set.ts";
+import { levelOf, markedDirectoryOf, marksIn } from "../marks/stored-marks.ts";
 import { BATCH_BYTES, BATCH_STEPS } from "../policy.ts";
 import { obstacleToWrite, type WritePolicy } from "../write-rules.ts";
 import { Coverage } from "./coverage.ts";
@@ -33,6 +35,8 @@ export class ImportInput {
   total = 0;
   /** False if there is any input, even an empty list. */
   isBlank = true;
+  /** The valid marks of an export or a directory, by their directory in the input. */
+  readonly marks: Map<string, Marks> = new Map();
   /** Whether a key to import is outside the range that its export has recorded. */
   private leavesExport = false;
   private hasKeyBeforeMarker = false;
@@ -135,6 +139,24 @@ export class ImportInput {
     });
   }
 
+  /**
+   * Whether the input has the marks of a directory of the store, or shows that there are none.
+   * @param isComplete  whether the user states that a file without a recorded range lacks no key
+   */
+  describesMarks(directory: string, isComplete: boolean): boolean {
+    const { coverage, source, selection } = this;
+    const { from, to } = selection.rename;
+    if (!directory.startsWith(levelOf(to.toString()))) return false;
+    const key = Buffer.from(directory + MARKS_NAME);
+    const inputKey = startsWith(key, to)
+      ? this.inputKeyOf(key)
+      : Buffer.from(levelOf(from.toString()) + MARKS_NAME);
+    if (selection.exclusions.has(inputKey)) return false;
+    if (this.keys.has(inputKey)) return true;
+    if (source.tree !== undefined) return source.tree.provesAbsent(inputKey);
+    return coverage.includes(inputKey) && (isComplete || (coverage.isRecorded && !coverage.lacksKeys));
+  }
+
   /** Whether the input has this key of the store. */
   has(key: Buffer): boolean {
     return this.keys.has(this.inputKeyOf(key));
@@ -166,6 +188,7 @@ export class ImportInput {
     this.coverage.add(pair);
     const key = withPrefixChanged(pair.key, rename);
     const reason = this.reasonToSkip(pair, key);
+    if (reason !== "excluded" && this.takeMarks(pair)) return undefined;
     if (reason !== undefined) {
       findings.add(reason, pair.key);
       return undefined;
@@ -178,6 +201,14 @@ export class ImportInput {
     const value = trimsNewline ? withoutNewline(pair.value) : pair.value;
     if (value !== pair.value && !isUtf8(pair.value)) findings.add("trimmedBinary", key);
     return key === pair.key && value === pair.value ? pair : { ...pair, key, value };
+  }
+
+  /** Takes a pair that holds marks, also outside the selected prefix, because its names can be inside. */
+  private takeMarks({ key, value }: SourcePair): boolean {
+    const directory = markedDirectoryOf(key);
+    const marks = directory !== undefined && isUtf8(this.selection.rename.to) ? marksIn(value) : undefined;
+    for (const [name, mark] of marks ?? []) this.marks.getOrInsert(directory!, new Map()).set(name, mark);
+    return marks !== undefined;
   }
 
   /** Whether a key of the input was added to an export whose prefix or exclusions leave it out. */

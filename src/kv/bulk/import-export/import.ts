@@ -4,10 +4,11 @@
  *
  * Tested in `test/system/behaviour/commands.test.ts`.
  */
+import { isUtf8 } from "node:buffer";
 import type { KvEntry } from "../../client/keys/entries.ts";
-import type { KvClient } from "../../client/kv-client.ts";
+import type { Marks } from "../../document/marks.ts";
+import { marksOf } from "../../formats/config/config-marks.ts";
 import type { InputPair } from "../../formats/pair-file.ts";
-import { KV_KEY_MAX } from "../../gen/kv.ts";
 import type { KeySpan } from "../../protocol/arguments.ts";
 import { expiryOf } from "../../protocol/model/expiry.ts";
 import type { Change } from "../change.ts";
@@ -16,14 +17,14 @@ import { Findings } from "../findings.ts";
 import { includedRanges, pagesOfRanges } from "../included-ranges.ts";
 import type { OwnedRanges } from "../isolated-write.ts";
 import { startsWith, withPrefixChanged } from "../key-prefix.ts";
+import type { MarkRules } from "../marks/mark-plan.ts";
+import { markedDirectoryOf } from "../marks/stored-marks.ts";
 import type { Plan } from "../plan.ts";
-import { BATCH_STEPS } from "../policy.ts";
 import { doublesSeparator, endsInName, joinsNames, SiblingCheck } from "../separators.ts";
-import { hasValue, type StoreReader, type Target } from "../store-reader.ts";
+import { type BulkClient, hasValue, type StoreReader, type Target } from "../store-reader.ts";
 import { mapAhead } from "../streams.ts";
 import { obstacleToChange } from "../write-rules.ts";
 import { ImportInput, type Selection } from "./import-input.ts";
-import { ImportMarks } from "./import-marks.ts";
 import type { ImportSource } from "./import-source.ts";
 import { MapConflicts } from "./map-conflicts.ts";
 import { LevelMisreading, PrefixMisreading } from "./misreading.ts";
@@ -53,13 +54,14 @@ export class Import implements Change {
   readonly allowsBatches = true;
   readonly isRetried = true;
   owned: OwnedRanges | undefined;
+  readonly markRules: MarkRules;
   private readonly source: ImportSource;
   private readonly request: ImportRequest;
   private readonly startRevision: Promise<number>;
   /** What the latest attempt has read. */
   private input: ImportInput;
-  /** Set if that input is a configuration file. */
-  private marks: ImportMarks | undefined;
+  /** Set if that input is a configuration file, and the other keys stay. */
+  private conflicts: MapConflicts | undefined;
 
   /** @param startRevision  the revision before the source was opened, so that writes during a slow read are conflicts */
   constructor(
@@ -73,6 +75,12 @@ export class Import implements Change {
     this.source = source;
     this.request = request;
     this.input = new ImportInput(source, request);
+    const { isConfigFile, rename, deletesOthers, exclusions, ifRevision } = request;
+    const describes = (directory: string): boolean =>
+      isConfigFile
+        ? directory.startsWith(rename.to.toString())
+        : this.input.describesMarks(directory, deletesOthers);
+    this.markRules = { describes, isImport: true, unchangedSince: ifRevision, exclusions };
   }
 
   /** The prefix of all keys that the import can write or delete. It can be empty. */
@@ -91,26 +99,34 @@ export class Import implements Change {
     if (deletesOthers && source.isPiped) throw refusal("pipedInput");
     const input = new ImportInput(source, request);
     this.input = input;
-    this.marks = request.isConfigFile ? new ImportMarks(request, deletesOthers) : undefined;
     if (request.ifRevision !== undefined && request.ifRevision > plan.revision)
       throw new BulkError({ code: "futureRevision", revision: request.ifRevision, current: plan.revision });
     const siblings = new SiblingCheck(request.hasRawPrefix ? undefined : this.givenPrefix);
-    const conflicts =
-      this.marks && !deletesOthers ? new MapConflicts(this.reader, request.rename.to) : undefined;
-    yield* this.planPuts(plan, siblings, conflicts);
+    this.conflicts =
+      request.isConfigFile && !deletesOthers ? new MapConflicts(this.reader, request.rename.to) : undefined;
+    yield* this.planPuts(plan, siblings);
     if (input.total === 0 && findings.total("refused") === 0) {
       if (deletesOthers || findings.total("skipped") > 0) throw new BulkError({ code: "noKeys", findings });
       if (input.isBlank && !assumesComplete) throw new BulkError({ code: "blankInput" });
     }
     if (input.isCutShort && !assumesComplete) findings.add("cutShort");
     if (deletesOthers) yield* this.planDeletions(plan, siblings);
-    await this.planMarks(plan);
+    if (isUtf8(request.rename.to)) plan.marks.visit(request.rename.to.toString());
+    for (const [directory, marks] of input.marks) plan.marks.carry(directory, marks, request.rename);
     this.requireUnchanged(findings);
-    if (this.marks !== undefined) await conflicts?.report(this.marks.result, findings);
     if (!assumesComplete) await this.checkEmptyDirectories(plan);
     input.checkPathPatterns(findings);
     siblings.report(findings);
-    request.exclusions.reportUnmatched(findings);
+  }
+
+  async review({ findings, marks }: Plan): Promise<void> {
+    this.requireUnchanged(findings);
+    const prefix = this.request.rename.to.toString();
+    this.request.exclusions.reportUnmatched(findings);
+    const results = new Map<string, Marks>();
+    const get = (directory: string): Marks =>
+      results.getOrInsertComputed(prefix + directory, () => marks.resultIn(prefix + directory));
+    await this.conflicts?.report({ get }, findings);
   }
 
   /** The prefix to which the options limit the import. */
@@ -119,12 +135,8 @@ export class Import implements Change {
     return prefix.length > rename.to.length ? prefix : rename.to;
   }
 
-  private async *planPuts(
-    plan: Plan,
-    siblings: SiblingCheck,
-    conflicts: MapConflicts | undefined,
-  ): AsyncGenerator<number> {
-    const { reader, input } = this;
+  private async *planPuts(plan: Plan, siblings: SiblingCheck): AsyncGenerator<number> {
+    const { reader, input, conflicts } = this;
     const { findings } = plan;
     const { rename, prefix, hasRawPrefix } = this.request;
     const prefixing = this.source.tree && prefix.length > 0 ? { from: Buffer.alloc(0), to: prefix } : rename;
@@ -136,8 +148,7 @@ export class Import implements Change {
     });
     for await (const { pairs, targets } of batches) {
       for (const [at, pair] of pairs.entries()) {
-        const { key, marker, path } = pair;
-        if (path !== undefined) this.marks?.add(path, pair.value);
+        const { key, marker } = pair;
         const isWritten = this.planPut(plan, pair, targets[at]);
         siblings.add(key, isWritten);
         if (!isWritten) continue;
@@ -146,6 +157,9 @@ export class Import implements Change {
         if (!hasRawPrefix && doublesSeparator(rename, key)) findings.add("doubledSeparator", key);
         if (marker !== undefined) marked.push(key);
       }
+      const paths = pairs.flatMap(({ path }) => path ?? []);
+      for (const [directory, marks] of marksOf(paths, rename.from.toString().length))
+        for (const [name, mark] of marks) plan.marks.want(rename.to.toString() + directory, name, mark);
       yield pairs.length;
     }
     // A text filter can match the marks of an export instead of its data, and so keep the marked lines by mistake.
@@ -177,31 +191,6 @@ export class Import implements Change {
     if (revision === undefined) return;
     if (findings.has("changed")) throw new BulkError({ code: "changedSince", revision, findings });
     if (findings.has("startCompacted")) throw new BulkError({ code: "conditionCompacted", revision });
-  }
-
-  private async planMarks(plan: Plan): Promise<void> {
-    const { findings } = plan;
-    const changes = (await this.marks?.changes(this.reader, plan.writes > 0)) ?? [];
-    while (changes.length > 0) {
-      const page = changes.splice(0, BATCH_STEPS).filter(({ key }) => {
-        if (this.request.exclusions.has(key)) findings.add("excluded", key);
-        else if (key.length > KV_KEY_MAX) findings.add("invalidKey", key);
-        else return true;
-        return false;
-      });
-      const targets = await this.targetsOf(
-        plan,
-        page.map(({ key }) => key),
-        page.map(({ current }) => current),
-      );
-      for (const [at, { key, value, current }] of page.entries()) {
-        if (value !== undefined)
-          this.planPut(plan, { key, value, line: 0, expiry: "permanent" }, targets[at]);
-        else if (this.violatesCondition(current)) findings.add("changed", key);
-        else if (plan.mayOverwrite(current)) plan.add({ key, value, modRevision: current!.modRevision });
-      }
-      await plan.steps.spill();
-    }
   }
 
   /** Returns whether the key is written. */
@@ -236,6 +225,7 @@ export class Import implements Change {
     await input.checkRecordedRanges(findings);
     const ranges = await this.rangesToClean(reader.kv, findings);
     this.owned = { ranges, wouldDelete: (entry) => input.provesAbsent(entry, new Findings()) };
+    plan.marks.listed = ranges;
     const recorded = await this.checksOfRecordedPrefixes();
     const { tree } = this.source;
     const misreading = request.isConfigFile
@@ -244,7 +234,11 @@ export class Import implements Change {
     for await (const { entries } of pagesOfRanges(reader, ranges, {})) {
       for (const entry of entries) {
         const { key, modRevision } = entry;
-        if (this.marks?.claims(key)) continue;
+        const directory = input.has(key) ? undefined : markedDirectoryOf(key);
+        if (directory !== undefined) {
+          plan.marks.visit(directory);
+          continue;
+        }
         const isAbsent = input.provesAbsent(entry, findings);
         const obstacle =
           obstacleToChange(entry, "delete", { replacesUnknown: true }) ??
@@ -256,7 +250,7 @@ export class Import implements Change {
         if (isAbsent && expiryOf(entry) !== "expiring" && !entry.isLock && this.violatesCondition(entry))
           findings.add("changed", key);
         if (!isDeleted) {
-          this.marks?.addRemaining(key);
+          plan.marks.record(key, "left");
           continue;
         }
         if (!request.assumesComplete && input.isBelowEmptyDirectory(key))
@@ -285,7 +279,7 @@ export class Import implements Change {
   }
 
   /** Returns the key ranges that the input covers, and in which its absent keys are deleted. */
-  private async rangesToClean(kv: KvClient, findings: Findings): Promise<KeySpan[]> {
+  private async rangesToClean(kv: BulkClient, findings: Findings): Promise<KeySpan[]> {
     const { input } = this;
     const { coverage } = input;
     const { rename, prefix, allowsWholeStore } = this.request;

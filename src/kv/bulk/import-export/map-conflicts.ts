@@ -7,7 +7,7 @@ import type { Findings } from "../findings.ts";
 import { BATCH_STEPS } from "../policy.ts";
 import type { StoreReader } from "../store-reader.ts";
 
-type AllMarks = ReadonlyMap<string, Marks>;
+type AllMarks = Pick<ReadonlyMap<string, Marks>, "get">;
 
 /**
  * Finds the stored keys that would make a name both a value and a map, after which the prefix would hold no document. Only

@@ -18,6 +18,8 @@ export interface ConfigScalar {
   readonly typeProblem?: string | undefined;
   /** Whether YAML had no quotes around text that some readers take for another type. */
   readonly isUnquoted?: boolean;
+  /** Whether the file states that the value is a string, whatever its text. */
+  readonly isQuoted?: boolean;
 }
 
 export interface ConfigList {
@@ -36,6 +38,8 @@ export interface ConfigEntry {
   readonly name: string;
   readonly line: number;
   readonly value: ConfigNode;
+  /** Whether YAML had no quotes around a name that some readers take for another type. */
+  readonly isUnquoted?: boolean;
 }
 
 export function emptyMap(line: number): ConfigMap {

@@ -22,27 +22,32 @@ export function flatten(root: ConfigNode): ConfigPair[] {
       `expected names with values, but found ${root.kind === "list" ? "a list" : "a single value"}`,
       "checkConfigFormat",
     );
-  return [...new Flattener().pairsIn(root, [])];
+  return [...new Flattener().pairsIn(root, [], undefined)];
 }
 
 /** Checks the limits as it goes, because a tree with shared nodes can be far larger than its file. */
 class Flattener {
   private readonly budget = new SizeBudget();
 
-  *pairsIn(map: ConfigMap, path: readonly string[]): Generator<ConfigPair, void> {
+  *pairsIn(
+    map: ConfigMap,
+    path: readonly string[],
+    unquotedAbove: MarkedPath["unquoted"],
+  ): Generator<ConfigPair, void> {
     const depth = path.length + 1;
-    for (const { name, line, value } of map.entries.values()) {
+    for (const { name, line, value, isUnquoted } of map.entries.values()) {
       this.countValue(depth, line);
+      const unquoted = isUnquoted ? [...(unquotedAbove ?? []), path.length] : unquotedAbove;
       // No variable has a slash in its name, so a slash in a `.env` file separates levels.
       const names = value.kind === "untyped" ? name.split("/") : [...path, name];
       if (value.kind === "map" && value.entries.size > 0) {
-        yield* this.pairsIn(value, names);
+        yield* this.pairsIn(value, names, unquoted);
         continue;
       }
       const text = "text" in value ? this.counted(value.text, line) : this.jsonOf(value, depth, line);
       const key = utf8Of(this.counted(names.join("/"), line), line);
       const mark = names.length === depth ? markOf(name, value) : undefined;
-      yield { key, value: utf8Of(text, line), line, names, mark };
+      yield { key, value: utf8Of(text, line), line, names, mark, unquoted };
     }
   }
 

@@ -41,7 +41,8 @@ export function parseJson(text: string): ConfigNode | undefined {
       onObjectProperty: (name, _offset, _length, line) => tree.startEntry(name, line + 1),
       onLiteralValue(value: unknown, offset, length, line) {
         if (value === null) tree.add({ kind: "null", line: line + 1, text: "" });
-        else if (typeof value === "string") tree.add({ kind: "string", line: line + 1, text: value });
+        else if (typeof value === "string")
+          tree.add({ kind: "string", line: line + 1, text: value, isQuoted: true });
         else if (typeof value === "boolean")
           tree.add({ kind: "boolean", line: line + 1, text: String(value) });
         else tree.add({ kind: "number", line: line + 1, text: text.slice(offset, offset + length) });

@@ -40,6 +40,11 @@ export function dependsOnReader(text: string): boolean {
   return RARELY_TYPED.test(text) || problemOf(text) !== undefined;
 }
 
+/** Whether text without quotes is no string for some reader. */
+export function mayHaveType(text: string): boolean {
+  return text !== "" && (NULL.test(text) || BOOLEAN.test(text) || dependsOnReader(text));
+}
+
 /** Whether a JSON number is a string in YAML 1.1, where an exponent needs a sign, and a dot before it. */
 export function isStringInOldYaml(number: string): boolean {
   return /e/i.test(number) && !/\.\d+e[+-]/i.test(number);
@@ -57,7 +62,7 @@ export function scalarOf(
 ): ConfigScalar {
   const isPlain = type === "PLAIN";
   const isString = tag === undefined ? !isPlain : STRING_TAGS.includes(tag);
-  if (isString) return { kind: "string", line, text };
+  if (isString) return { kind: "string", line, text, isQuoted: true };
   if (tag === "!!timestamp") return { kind: "string", line, text, isUnquoted: true };
   if ((isPlain || tag === "!!bool") && BOOLEAN.test(text)) return { kind: "boolean", line, text };
   if (isPlain && NULL.test(text)) return { kind: "null", line, text: "" };

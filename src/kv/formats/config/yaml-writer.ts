@@ -8,7 +8,7 @@ import { LineError } from "../line-error.ts";
 import type { ConfigNode } from "./config-tree.ts";
 import { parseJson } from "./json.ts";
 import { DEPTH_MAX } from "./limits.ts";
-import { dependsOnReader, isStringInOldYaml } from "./yaml-scalar.ts";
+import { dependsOnReader, isStringInOldYaml, mayHaveType } from "./yaml-scalar.ts";
 
 type Node = DocumentNode | ConfigNode;
 
@@ -39,7 +39,8 @@ function blockOf(node: Node, indent: string): string | undefined {
       const value = "value" in entry ? entry.value : withJsonParsed(entry);
       const block = blockOf(value, inner);
       const rest = block === undefined ? ` ${scalarOf(value, inner)}` : `\n${inner}${block}`;
-      lines.push(`${nameOf(name, indent)}:${rest}`);
+      const isUnquoted = "unquotedNames" in node && node.unquotedNames?.has(name) && mayHaveType(name);
+      lines.push(`${nameOf(isUnquoted ? name : stringOf(name), indent)}:${rest}`);
     }
   return lines.length === 0 ? undefined : lines.join(`\n${indent}`);
 }
@@ -61,8 +62,7 @@ function notInYaml({ key }: DocumentValue): DocumentError {
   );
 }
 
-function nameOf(name: string, indent: string): string {
-  const text = stringOf(name);
+function nameOf(text: string, indent: string): string {
   return text.length < IMPLICIT_NAME_MAX ? text : `? ${text}\n${indent}`;
 }
 
@@ -72,18 +72,23 @@ function scalarOf(node: Node, indent: string): string {
   if (node.kind === "list") return "[]";
   if (node.kind === "null") return "null";
   const { kind, text } = node;
-  const wasUnquoted = "mark" in node && node.mark === "unquoted";
+  const mark = "mark" in node ? node.mark : undefined;
+  const wasUnquoted = mark === "unquoted";
   // Unlike another spelling of the number, the tag lets an import store the same text again.
   if (kind === "number" && isStringInOldYaml(text) && !wasUnquoted) return `!!float ${text}`;
   if (kind !== "string") return text;
   if (wasUnquoted && dependsOnReader(text)) return text;
-  if (!text.includes("\n") || NOT_IN_BLOCK.test(text)) return stringOf(text);
+  if (!text.includes("\n") || NOT_IN_BLOCK.test(text))
+    return mark === "string" ? quoted(text) : stringOf(text);
   const header = text.endsWith("\n") ? "|" : "|-";
   return `${header}\n${text.replace(/\n$/, "").replace(/^(?=.)/gm, indent)}`;
 }
 
 function stringOf(text: string): string {
-  if (PLAIN.test(text) && !KEYWORD.test(text)) return text;
+  return PLAIN.test(text) && !KEYWORD.test(text) ? text : quoted(text);
+}
+
+function quoted(text: string): string {
   return JSON.stringify(text).replace(
     UNPRINTABLE,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,

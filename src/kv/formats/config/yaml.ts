@@ -26,7 +26,7 @@ import {
 } from "./config-tree.ts";
 import { DEPTH_MAX, SizeBudget, tooDeep, VALUES_MAX } from "./limits.ts";
 import { syntaxError } from "./syntax-error.ts";
-import { STRING_TAGS, scalarOf } from "./yaml-scalar.ts";
+import { mayHaveType, STRING_TAGS, scalarOf } from "./yaml-scalar.ts";
 
 /** The number of tokens that the parser may hold. An entry with its indentation and line end has eight. */
 const TOKENS_MAX = 10 * VALUES_MAX;
@@ -199,7 +199,8 @@ class Converter {
     for (const { key, value } of items) {
       const { line } = this.lines.linePos(key.range[0]);
       const name = this.nameOf(key, line, value !== null);
-      const entry = { name, line, value: this.convert(value, line) };
+      const isUnquoted = isScalar(key) && key.type === "PLAIN" && key.tag === undefined && mayHaveType(name);
+      const entry = { name, line, value: this.convert(value, line), isUnquoted };
       addEntry(map, entry);
       if (name === MERGE_KEY && isScalar(key) && key.type === "PLAIN") merge = entry;
     }

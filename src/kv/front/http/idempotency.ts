@@ -83,6 +83,11 @@ export class Idempotency {
     return new SessionPool({ bytes: () => this.sessionId });
   }
 
+  /** A further session, for a request whose attempts can send different transactions. */
+  sessionFor(attempt: string): SessionPool {
+    return new SessionPool({ bytes: () => this.derive(`session ${attempt}`) });
+  }
+
   leaseId(ttlMs: number, endsWithKeys: boolean): Buffer {
     return this.derive(`lease ${ttlMs} ${endsWithKeys}`);
   }

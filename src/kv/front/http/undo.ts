@@ -1,16 +1,19 @@
 import { hash } from "node:crypto";
 import { jsonData } from "../../../base/json-data.ts";
-import { AtomicUndo } from "../../bulk/atomic-undo.ts";
-import { readableKeysChangedAt } from "../../bulk/differences.ts";
-import { startsWith } from "../../bulk/key-prefix.ts";
-import { restoreMarks } from "../../bulk/restore-marks.ts";
-import { SiblingCheck } from "../../bulk/separators.ts";
-import { isTooLarge } from "../../bulk/step-writer.ts";
-import type { Step } from "../../bulk/steps.ts";
-import { markedDirectoryOf } from "../../bulk/stored-marks.ts";
+import { applyPlan, checkPlan, planChange } from "../../bulk/change.ts";
+import { BulkError } from "../../bulk/errors.ts";
+import { Exclusions } from "../../bulk/exclusions.ts";
+import type { Findings } from "../../bulk/findings.ts";
+import { markedDirectoryOf } from "../../bulk/marks/stored-marks.ts";
+import { Rollback, type RollbackRequest } from "../../bulk/rollback.ts";
+import { isConflict, isTooLarge } from "../../bulk/step-writer.ts";
 import type { RestoreObstacle } from "../../bulk/write-rules.ts";
-import { KvConditionsError, KvError } from "../../client/errors.ts";
-import { mayRead } from "../../protocol/model/allowance.ts";
+import { boundsOf } from "../../client/arguments/read-arguments.ts";
+import { KvError } from "../../client/errors.ts";
+import { KvTransaction } from "../../client/keys/transaction.ts";
+import type { KvBranch } from "../../gen/kv.ts";
+import { Allowance, mayRead } from "../../protocol/model/allowance.ts";
+import type { Idempotency } from "./idempotency.ts";
 import { Problem } from "./problem.ts";
 import type { Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
@@ -21,8 +24,20 @@ import { revisionToUndo } from "./undo-time.ts";
 const PARAMETERS = ["revision", "prefix", "readableOnly"];
 
 export const UNDO_ROUTES: readonly Route[] = [
-  { method: "GET", path: "undo", parameters: PARAMETERS, lane: "listings", answer: preview },
-  { method: "POST", path: "undo", parameters: [...PARAMETERS, "planId"], lane: "listings", answer: undo },
+  {
+    method: "GET",
+    path: "undo",
+    parameters: PARAMETERS,
+    lane: "listings",
+    answer: (request) => undo(request, true),
+  },
+  {
+    method: "POST",
+    path: "undo",
+    parameters: [...PARAMETERS, "planId"],
+    lane: "listings",
+    answer: (request) => undo(request, false),
+  },
 ];
 
 const SKIP_REASONS: Readonly<Record<RestoreObstacle, string>> = {
@@ -37,63 +52,122 @@ const SKIP_REASONS: Readonly<Record<RestoreObstacle, string>> = {
 };
 const ALL_KEYS = Buffer.alloc(0);
 
-interface UndoPlan {
-  readonly reversal: AtomicUndo;
-  /** The readable keys that the revision changed outside the prefix. */
-  readonly otherKeys: readonly Buffer[];
-  /** Whether the caller may not read some keys, which the revision may have changed too. */
-  readonly mayHaveHiddenKeys: boolean;
-}
-
-async function preview(request: ApiRequest): Promise<Reply> {
-  const plan = await planUndo(request);
-  const conflict = await findConflict(request.kv, plan);
-  if (conflict !== undefined) throw conflict;
-  return { buildJson: () => ({ ...planJson(plan), planId: planIdOf(plan) }) };
-}
-
-async function undo(request: ApiRequest): Promise<Reply> {
-  const plan = await planUndo(request);
-  const previewed = request.query.text("planId");
-  if (previewed !== undefined && previewed !== planIdOf(plan))
-    throw new Problem(
-      "CONFLICT",
-      "the undo would change other keys than its preview listed, perhaps because your permissions have changed; preview it again",
+/** Runs the rollback of `kv_client rollback --undo`, in one transaction. */
+async function undo(request: ApiRequest, isPreview: boolean): Promise<Reply> {
+  const { kv, query } = request;
+  const idempotency = isPreview ? undefined : request.idempotency;
+  const { selection, mayHaveHiddenKeys } = await selectionOf(request);
+  const { revision, prefix } = selection;
+  const fact = noConflictFact(revision, prefix!);
+  try {
+    const skipped: object[] = [];
+    const onSkipped = (key: Buffer, reason: RestoreObstacle): void =>
+      void skipped.push({ ...jsonData("key", key), reason: SKIP_REASONS[reason] });
+    const start = idempotency && (await revisionBeforeEarlierAttempt(kv, idempotency, selection, fact));
+    const rollback = new Rollback(
+      kv,
+      { ...selection, onSkipped, txn: idempotency && (() => txnOnce(kv, idempotency, fact)) },
+      start,
     );
-  await requireNoConflict(request, plan);
-  if (plan.reversal.restored.length + plan.reversal.deleted.length === 0) {
-    const detail = "nothing was undone, because every key of the revision was skipped";
-    throw new Problem("CONFLICT", detail, { fields: { skipped: planJson(plan)["skipped"] } });
+    await using plan = await planChange(rollback);
+    checkPlan(plan);
+    const steps = (await Array.fromAsync(plan.steps.pages())).flat().sort((a, b) => a.key.compare(b.key));
+    const restored = steps.filter(({ value }) => value !== undefined).map(({ key }) => key);
+    const deleted = steps.filter(({ value }) => value === undefined).map(({ key }) => key);
+    const json = {
+      restored: restored.map((key) => jsonData("key", key)),
+      deleted: deleted.map((key) => jsonData("key", key)),
+      skipped,
+      otherKeys: Number(plan.findings.all.find(({ reason }) => reason === "partialUndo")?.detail ?? 0),
+      mayHaveHiddenKeys,
+    };
+    // The writes depend on the caller's permissions and on other undos, which can change after a preview.
+    const planId = hash(
+      "sha256",
+      JSON.stringify([revision, [restored, deleted].map((keys) => keys.map((key) => key.toString("hex")))]),
+    );
+    if (isPreview) return { buildJson: () => ({ ...json, planId }) };
+    if ((query.text("planId") ?? planId) !== planId)
+      throw new Problem(
+        "CONFLICT",
+        "the undo would change other keys than its preview listed, perhaps because your permissions have changed; preview it again",
+      );
+    if (steps.length === 0) {
+      const detail =
+        skipped.length > 0
+          ? "nothing was undone, because every key of the revision was skipped"
+          : "nothing is left to undo, because every key has its earlier value";
+      throw new Problem("CONFLICT", detail, { fields: { skipped } });
+    }
+    const lastChange = revisionsOf(await rollback.laterChanges(plan.revision)).at(-1);
+    for (const name of lastChange === undefined ? [fact] : [`${fact} after ${lastChange}`, fact])
+      if ((await idempotency?.mark(name)) === false)
+        throw new Problem("UNAVAILABLE", "the Idempotency-Key could not be recorded; nothing was changed");
+    const result = await applyPlan(rollback, plan);
+    return { buildJson: () => ({ revision: result.revision, ...json }) };
+  } catch (error) {
+    throw problemOfUndo(error, revision);
   }
-  const revision = await commit(request, plan);
-  return { buildJson: () => ({ revision, ...planJson(plan) }) };
 }
 
 /**
- * Rejects an undo whose keys have changed again, or hold a moved value. For a retry, the later change may be the undo
- * itself. So a request with an Idempotency-Key records that it has passed this check, and its transaction then returns
- * the original result.
+ * A retry must make the same transaction, which then returns the original result. So each attempt records the last change of
+ * its keys that it has seen. If a further change follows, it may be that attempt's own, and the retry plans against the revision
+ * before it.
  */
-async function requireNoConflict({ kv, idempotency, query }: ApiRequest, plan: UndoPlan): Promise<void> {
-  const fact = noConflictFact(plan.reversal.revision, query.bytes("prefix") ?? ALL_KEYS);
-  const conflict = await findConflict(kv, plan);
-  if (conflict !== undefined) {
-    if (!(await idempotency?.isMarked(fact))) throw conflict;
-  } else if ((await idempotency?.mark(fact)) === false) {
-    throw new Problem("UNAVAILABLE", "the Idempotency-Key could not be recorded; nothing was changed");
-  }
+async function revisionBeforeEarlierAttempt(
+  kv: Store,
+  idempotency: Idempotency,
+  selection: RollbackRequest,
+  fact: string,
+): Promise<number | undefined> {
+  if (!(await idempotency.isMarked(fact))) return undefined;
+  const changes = revisionsOf(await new Rollback(kv, selection).laterChanges(await kv.currentRevision()));
+  const wereSeen = await Promise.all(
+    changes.map((change) => idempotency.isMarked(`${fact} after ${change}`)),
+  );
+  const next = changes[wereSeen.lastIndexOf(true) + 1];
+  return next && next - 1;
+}
+
+/** Returns the revisions of the changes of values, in ascending order. */
+function revisionsOf(changes: ReadonlyMap<string, number | undefined>): number[] {
+  const ofValues = [...changes].filter(
+    ([key]) => markedDirectoryOf(Buffer.from(key, "latin1")) === undefined,
+  );
+  return [...new Set(ofValues.flatMap(([, revision]) => revision ?? []))].sort((a, b) => a - b);
+}
+
+/**
+ * Starts a transaction in the request's session. A session holds one transaction, so one that depends on marks, and may have to
+ * be merged and sent again, gets a session for each state of these marks. Its conditions prevent a second undo.
+ */
+function txnOnce(kv: Store, idempotency: Idempotency, fact: string): KvTransaction {
+  return new KvTransaction(async (branches: readonly KvBranch[]) => {
+    const ofMarks = branches[0]!.checks.filter(
+      ({ key }) => markedDirectoryOf(Buffer.from(key)) !== undefined,
+    );
+    if (ofMarks.length === 0) return kv.transact(branches, {}, idempotency.session);
+    await idempotency.claim(fact);
+    return kv.transact(
+      branches,
+      {},
+      idempotency.sessionFor(hash("sha256", JSON.stringify(branches[0]!.checks))),
+    );
+  });
 }
 
 function noConflictFact(revision: number, prefix: Buffer): string {
   return `no conflict with undo ${revision} ${prefix.toString("hex")}`;
 }
 
-async function planUndo(request: ApiRequest): Promise<UndoPlan> {
+async function selectionOf(
+  request: ApiRequest,
+): Promise<{ selection: RollbackRequest; mayHaveHiddenKeys: boolean }> {
   const { kv, query, idempotency } = request;
   const text = query.text("revision") ?? "";
   const named = /^\d+$/.test(text) ? query.integer("revision", 1)! : datedPeriodOf("revision", text);
   const prefix = query.bytes("prefix") ?? ALL_KEYS;
-  // The log leaves out keys that the caller may not read, so a plan could otherwise miss a part of the revision.
   const denial = query.flag("readableOnly") ? undefined : await denialOf(kv, prefix);
   if (denial !== undefined)
     throw new Problem(
@@ -104,32 +178,25 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
     idempotency && ((undone: number) => idempotency.isMarked(noConflictFact(undone, prefix)));
   const revision =
     typeof named === "number" ? named : await revisionToUndo(request, prefix, named, wasAccepted);
-  const changed = await readableKeysChangedAt(kv, revision);
-  if (changed === undefined)
-    throw new Problem("COMPACTED", `the history before revision ${revision} has been compacted`);
-  const isSelected = (key: Buffer): boolean => startsWith(key, prefix);
-  const keys = changed.filter(isSelected);
-  if (keys.length === 0)
-    throw new Problem("NOT_FOUND", `revision ${revision} changed none of the selected keys`);
-  const reversal = await AtomicUndo.plan(kv, revision, keys);
-  if (reversal === undefined) throw tooLarge(revision);
-  await requireNoSibling(kv, prefix, reversal);
   // Trying to read all keys would be logged as a denial, although the undo is permitted.
-  const mayHaveHiddenKeys = !mayRead(await kv.access.whoami(), { start: ALL_KEYS, end: ALL_KEYS });
-  return { reversal, otherKeys: changed.filter((key) => !isSelected(key)), mayHaveHiddenKeys };
-}
-
-async function requireNoSibling(kv: Store, prefix: Buffer, { restored, deleted }: AtomicUndo): Promise<void> {
-  const siblings = new SiblingCheck(prefix);
-  for (const { key } of [...restored, ...deleted]) siblings.add(key, true);
-  await siblings.addStored(kv, false);
-  const [key] = siblings.reached;
-  if (key === undefined) return;
-  throw new Problem(
-    "INVALID",
-    `the prefix does not end with a separator, and the undo reaches ${JSON.stringify(key.toString())} beside it; end the prefix with its separator`,
-    { fields: jsonData("key", key) },
-  );
+  const user = await kv.access.whoami();
+  const span = boundsOf({ prefix });
+  const ranges = user.unrestricted ? [span] : new Allowance(user.rights).readableParts(span);
+  if (ranges.length === 0) throw nothingToUndo(revision);
+  const policy = { rewritesEqualValues: true };
+  return {
+    selection: {
+      revision,
+      isUndo: true,
+      span: { prefix },
+      prefix,
+      ranges,
+      exclusions: new Exclusions(),
+      policy,
+      allowsBatches: false,
+    },
+    mayHaveHiddenKeys: !mayRead(user, boundsOf({})),
+  };
 }
 
 /** Returns the store's refusal if the caller may not read every key with a prefix. */
@@ -143,76 +210,51 @@ async function denialOf(kv: Store, prefix: Buffer): Promise<KvError | undefined>
   }
 }
 
-async function findConflict(kv: Store, { reversal, otherKeys }: UndoPlan): Promise<Problem | undefined> {
-  const current = await kv.currentRevision();
-  const change = await reversal.findConflict(current);
-  if (change !== undefined) {
-    const detail = `the key ${JSON.stringify(change.key.toString())} changed again at revision ${change.modRevision}`;
-    return new Problem("CONFLICT", detail, { fields: jsonData("key", change.key) });
-  }
-  const movedKey = await reversal.findMovedKey(kv, otherKeys, current);
-  if (movedKey === undefined) return undefined;
-  return new Problem(
-    "CONFLICT",
-    `the key ${JSON.stringify(movedKey.toString())} seems to have been moved here from outside the prefix, and holds the only copy of its value; undo the whole revision, or undo its source first. If nothing was moved, put the old value`,
-    { fields: jsonData("movedKey", movedKey) },
-  );
-}
-
-/** Returns the writes that restore the selected keys' marks, if the revision changed those outside the prefix. */
-async function marksToRestore({ kv, query }: ApiRequest, { reversal, otherKeys }: UndoPlan): Promise<Step[]> {
-  const prefix = query.bytes("prefix") ?? ALL_KEYS;
-  const start = prefix.toString();
-  const paths = new Set(
-    otherKeys.flatMap((key) => markedDirectoryOf(key) ?? []).filter((path) => start.startsWith(path)),
-  );
-  if (paths.size === 0) return [];
-  const now = await kv.currentRevision();
-  // A retry must make the same transaction, so it reads the marks from before its own undo.
-  const undoneAt = (await reversal.findConflict(now))?.modRevision;
-  const restore = {
-    past: reversal.revision - 1,
-    last: reversal.revision,
-    current: undoneAt === undefined ? now : undoneAt - 1,
-    start,
-    isSelected: (key: Buffer) => startsWith(key, prefix),
-  };
-  return (await Promise.all(Array.from(paths, (path) => restoreMarks(kv, path, restore)))).flat();
-}
-
-async function commit(request: ApiRequest, plan: UndoPlan): Promise<number> {
-  const { kv, idempotency } = request;
-  const { reversal } = plan;
-  const marks = await marksToRestore(request, plan);
-  try {
-    return await reversal.commit(kv, idempotency?.session, marks);
-  } catch (error) {
-    if (error instanceof KvConditionsError)
-      throw new Problem("CONFLICT", "another client has just changed one of the keys");
-    throw isTooLarge(error) ? tooLarge(reversal.revision) : error;
+function problemOfUndo(error: unknown, revision: number): unknown {
+  const obstacle = error instanceof BulkError ? error.obstacle : undefined;
+  if (isConflict(error) || obstacle?.code === "conflict")
+    return new Problem("CONFLICT", "another client has just changed one of the keys");
+  if (isTooLarge(error) || obstacle?.code === "needsBatches")
+    return new Problem(
+      "TOO_LARGE",
+      `the undo does not fit in one transaction; use kv_client rollback --undo ${revision} --batches`,
+    );
+  switch (obstacle?.code) {
+    case "nothingToUndo":
+      return nothingToUndo(revision);
+    case "undoCompacted":
+      return new Problem("COMPACTED", `the history before revision ${revision} has been compacted`);
+    case "futureRevision":
+      return new Problem(
+        "FUTURE_REVISION",
+        `revision ${revision} does not exist yet; the current revision is ${obstacle.current}`,
+      );
+    case "changedAgain": {
+      const { key, modRevision } = obstacle;
+      const when = modRevision === undefined ? `after revision ${revision}` : `at revision ${modRevision}`;
+      return new Problem("CONFLICT", `the key ${JSON.stringify(key.toString())} changed again ${when}`, {
+        fields: jsonData("key", key),
+      });
+    }
+    case "refused":
+      return reachesSibling(obstacle.findings);
+    case "interrupted":
+      return obstacle.cause;
+    default:
+      return error;
   }
 }
 
-function tooLarge(revision: number): Problem {
+function nothingToUndo(revision: number): Problem {
+  return new Problem("NOT_FOUND", `revision ${revision} changed none of the selected keys`);
+}
+
+/** The undo skips the keys that would cause any other refusal. */
+function reachesSibling(findings: Findings): Problem {
+  const key = Buffer.from(findings.all.find(({ effect }) => effect === "refused")!.subjects[0]!);
   return new Problem(
-    "TOO_LARGE",
-    `the undo does not fit in one transaction; use kv_client rollback --undo ${revision} --batches`,
+    "INVALID",
+    `the prefix does not end with a separator, and the undo reaches ${JSON.stringify(key.toString())} beside it; end the prefix with its separator`,
+    { fields: jsonData("key", key) },
   );
-}
-
-/** Identifies the writes of a plan. They depend on the caller's permissions, which can change after a preview. */
-function planIdOf({ reversal: { revision, restored, deleted } }: UndoPlan): string {
-  const keys = [restored, deleted].map((checks) => checks.map(({ key }) => key.toString("hex")));
-  return hash("sha256", JSON.stringify([revision, keys]));
-}
-
-function planJson({ reversal, otherKeys, mayHaveHiddenKeys }: UndoPlan): Record<string, unknown> {
-  const { restored, deleted, skipped } = reversal;
-  return {
-    restored: restored.map(({ key }) => jsonData("key", key)),
-    deleted: deleted.map(({ key }) => jsonData("key", key)),
-    skipped: skipped.map(({ key, reason }) => ({ ...jsonData("key", key), reason: SKIP_REASONS[reason] })),
-    otherKeys: otherKeys.length,
-    mayHaveHiddenKeys,
-  };
 }

@@ -1,16 +1,42 @@
+import { join } from "node:path";
 import * as assert from "uvu/assert";
+import { KV_CLIENT, run as runProgram } from "../../../support/child-programs.ts";
 import {
   beforeFirstTransaction,
   type CommandTests,
   contents,
   EXPIRING,
   exitsWith,
+  file,
   fill,
   numbered,
   output,
 } from "./support.ts";
 
 export const CP_AND_MV: CommandTests = {
+  async "a copy, a move and a rollback of large values need no temporary directory"(site) {
+    const kv = site.client();
+    const values = Array.from({ length: 12 }, (_, at) => Buffer.alloc(500_000, at));
+    let revision = 0;
+    for (const [at, value] of values.entries()) ({ revision } = await kv.put(`notmp/a/${at}`, value));
+    const env = { TMPDIR: join(file(""), "missing"), SUNDIAL_SERVERS: site.engine.addresses.join() };
+    for (const line of [
+      "cp --prefix notmp/a/ notmp/b/ --batches",
+      "mv --prefix notmp/a/ notmp/c/ --batches",
+      `rollback --prefix notmp/a/ --to ${revision}`,
+    ]) {
+      const { code, stderr } = await runProgram(
+        [process.execPath, KV_CLIENT, "--timeout=60s", ...line.split(" ")],
+        { env },
+      );
+      assert.is(code, 0, stderr);
+    }
+    for (const level of ["a", "b", "c"])
+      for (const [at, value] of values.entries())
+        assert.ok((await kv.get(`notmp/${level}/${at}`))?.value.equals(value));
+    await output(site, "del --prefix notmp/");
+  },
+
   async "mv --prefix keeps leases, even if the prefixes overlap"(site) {
     const kv = site.client();
     await fill(kv, "m1/", { b: "2", "x/b": "3" });

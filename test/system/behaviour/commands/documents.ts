@@ -8,6 +8,7 @@ import { anyDocument } from "../../../support/generated-documents.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import type { Site } from "../site.ts";
 import {
+  beforeEachTransaction,
   type CommandTests,
   contents,
   directory,
@@ -17,6 +18,7 @@ import {
   fill,
   numbered,
   output,
+  run,
 } from "./support.ts";
 
 function importOf(prefix: string, document: object): string {
@@ -74,7 +76,113 @@ export const DOCUMENTS: CommandTests = {
     await exitsWith(0, site, `${syncing("2")} --dry-run --exit-code`);
     await exitsWith(1, site, `${syncing(2)} --dry-run --exit-code`);
     await output(site, syncing(2));
-    assert.equal(await contents(kv, "doc13/"), ["id=2", "tag=latest", "url=x"]);
+    assert.equal(await contents(kv, "doc13/"), [
+      '.sundial-types={"tag":"string","url":"string"}',
+      "id=2",
+      "tag=latest",
+      "url=x",
+    ]);
+  },
+
+  async "a put keeps the quotes of the file, and --type states another type"(site) {
+    await output(
+      site,
+      `import --format=yaml ${file('tag: "a3f9"\nplain: a3f9\nid: a3f9\n')} --add-prefix=doc30/`,
+    );
+    for (const line of [
+      "tag 1234e56",
+      "plain 5",
+      "id 61e9540",
+      "pin 1 --type=string",
+      "cpu null --type=null",
+    ])
+      await output(site, `put doc30/${line}`);
+    const others = { id: "61e9540", pin: "1", cpu: null };
+    await assertDocument(site, "doc30/", { tag: "1234e56", plain: 5, ...others });
+    await output(site, "put doc30/tag 2 --type=number --if-exists");
+    await exitsWith(2, site, "put doc30/tag two --type=number");
+    await exitsWith(1, site, "put doc30/plain 6 --type=string --if-absent");
+    await assertDocument(site, "doc30/", { tag: 2, plain: 5, ...others });
+  },
+
+  async "names and strings come out of a YAML file with the quotes that they had"(site) {
+    const text = '200:\n  on: "a"\n404: "5"\n"500": b\n';
+    await output(site, `import --format=yaml ${file(text)} --add-prefix=doc31/a/`);
+    await output(site, "mv --prefix doc31/a/ doc31/b/");
+    assert.is(await output(site, "export --format=yaml --prefix=doc31/b/"), text);
+    await assertDocument(site, "doc31/", { b: { 200: { on: "a" }, 404: "5", 500: "b" } });
+    assert.equal(await contents(site.client(), "doc31/a/"), []);
+  },
+
+  async "a file that release 2.0 imported shows no drift, and gets its quotes from the next import"(site) {
+    await fill(site.client(), "doc32/", { tag: "a3f9", 404: "x" });
+    const line = `import --format=yaml ${file('tag: "a3f9"\n404: x\n')} --add-prefix=doc32/ --delete-others`;
+    await exitsWith(0, site, `${line} --dry-run --exit-code`);
+    assert.is(await output(site, line), "OK 0 written, 2 unchanged, 0 deleted\n");
+    await output(site, "put doc32/tag 1.10");
+    assert.is(await output(site, "export --format=yaml --prefix=doc32/"), '404: x\ntag: "1.10"\n');
+  },
+
+  async "a change of marks alone, as release 2.0 made it, can be undone and fails a review"(site) {
+    const kv = site.client();
+    await kv.put("doc33/port", "80");
+    const line = importOf("doc33/", { port: 81 });
+    const reviewed = await reviewedRevision(site, line);
+    const { revision } = await kv.put("doc33/.sundial-types", '{"port":"string"}');
+    await exitsWith(1, site, `${line} --if-revision=${reviewed}`);
+    await output(site, `rollback --undo ${revision}`);
+    await assertDocument(site, "doc33/", { port: 80 });
+  },
+
+  async "imports of different names conflict neither with each other nor with a review"(site) {
+    const line = importOf("doc34/", { reviewed: "0" });
+    const reviewed = await reviewedRevision(site, line);
+    const documents = Array.from({ length: 6 }, (_, at) => ({ [`build${at}`]: `${at}` }));
+    await Promise.all(documents.map((document) => output(site, importOf("doc34/", document))));
+    await output(site, `${line} --if-revision=${reviewed}`);
+    await assertDocument(site, "doc34/", Object.assign({ reviewed: "0" }, ...documents));
+  },
+
+  async "dry runs, counts, differences and the log name a setting whose type changes"(site) {
+    const { revision } = JSON.parse(
+      await output(site, `${importOf("doc35/", { "-a": 1, b: 1, c: 1 })} -o json`),
+    );
+    const line = importOf("doc35/", { "-a": "1", b: "1", c: 1 });
+    assert.match(
+      await output(site, `${line} --dry-run`),
+      /^put\tdoc35\/-a\nput\tdoc35\/b\ndry run: 2 would be written, 1 unchanged/,
+    );
+    const texts = [await output(site, `${line} --dry-run --diff`)];
+    await output(site, line);
+    texts.push(
+      await output(site, `diff --prefix doc35/ ${revision}`),
+      await output(site, "log --prefix doc35/ --patch"),
+    );
+    for (const text of texts)
+      for (const name of ["-a", "b"])
+        assert.match(text, new RegExp(`--- doc35/${name}\t.*, number\\)\n\\+.*, string\\)`));
+    assert.not.match(texts.join() + (await output(site, "log --prefix doc35/")), "sundial-types");
+  },
+
+  async "an input that cannot have contained the marks leaves them as they are"(site) {
+    await output(site, importOf("doc36/", { tag: "1.10", id: "1" }));
+    await output(site, `import ${file('{"key":"doc36/tag","value":"1.20"}\n')}`);
+    await output(
+      site,
+      `import ${file(await output(site, "export --prefix doc36/ --exclude .sundial-types"))}`,
+    );
+    await assertDocument(site, "doc36/", { tag: "1.20", id: "1" });
+  },
+
+  async "each batch of a large directory brings the marks of its values"(site) {
+    const names = Array.from({ length: 1_200 }, (_, at) => `${at}`.padEnd(150, "x"));
+    const document = Object.fromEntries(names.map((name) => [name, "1"]));
+    const checkTypes = async (): Promise<void> =>
+      assert.not.match((await run(site, "export --format=json --prefix=doc37/")).stdout, ": 1");
+    await beforeEachTransaction(checkTypes, () => output(site, importOf("doc37/a/", document)));
+    await beforeEachTransaction(checkTypes, () => output(site, "mv --prefix doc37/a/ doc37/b/ --batches"));
+    await assertDocument(site, "doc37/", { b: document });
+    assert.equal(await contents(site.client(), "doc37/a/"), []);
   },
 
   async "an import keeps the marks of the keys that stay"(site) {

@@ -7,11 +7,13 @@ import { type CommandTests, contents, file } from "./support.ts";
 export const EDIT: CommandTests = {
   async "edit writes what was typed, or keeps it when somebody else was faster"(site) {
     const kv = site.client();
-    const edit = (script: string) => {
+    const edit = (script: string, ...options: string[]) => {
       const editor = file(`#!/bin/sh\n${script}\n`);
       chmodSync(editor, 0o755);
       const env = { VISUAL: editor, TMPDIR: dirname(editor), SUNDIAL_SERVERS: site.engine.addresses.join() };
-      return runProgram([process.execPath, KV_CLIENT, "--timeout=60s", "edit", "e"], { env }).then((end) => ({
+      return runProgram([process.execPath, KV_CLIENT, "--timeout=60s", "edit", "e", ...options], {
+        env,
+      }).then((end) => ({
         ...end,
         left: readdirSync(dirname(editor)).length - 1,
       }));
@@ -27,5 +29,8 @@ export const EDIT: CommandTests = {
       assert.equal([code, await contents(kv, "e")], [1, ["=other"]]);
       assert.is(readFileSync(/what you typed is in (.*)/.exec(stderr)![1]!, "utf8"), "mine\n");
     }
+    assert.is((await edit(`echo 5 > "$1"`, "--type=string")).stdout, "OK\n");
+    assert.is(String((await kv.get(".sundial-types"))?.value), '{"e":"string"}');
+    await kv.delete(".sundial-types");
   },
 };

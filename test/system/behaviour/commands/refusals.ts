@@ -136,11 +136,7 @@ export const REFUSALS: CommandTests = {
       await output(site, `${command} join/to-`);
     }
     await output(site, `import ${file(pair("/port", "1"))} --add-prefix join/to`);
-    assert.equal(await contents(site.client(), "join/to"), [
-      '-.sundial-types={"port":"variable"}',
-      "-port=1",
-      "/port=1",
-    ]);
+    assert.equal(await contents(site.client(), "join/to"), ["-port=1", "/port=1"]);
   },
 
   async "neither an export nor the prefix that it records reaches a sibling"(site) {
@@ -226,38 +222,16 @@ export const REFUSALS: CommandTests = {
     assert.equal(await contents(kv, "shared/cfg/"), ["cfg/db/host=3", "cfg/db/port=2", "port=1"]);
   },
 
-  async "an undo of a move's targets is refused until its sources are back"(site) {
+  async "a partial undo takes no equal value for a move, and prints its reversal"(site) {
     const kv = site.client();
-    await kv.put("half/stg/a", "1");
-    const { revision } = JSON.parse(await output(site, "mv --prefix half/stg/ half/prod/ -o json"));
-    const undo = `rollback --undo ${revision}`;
-    for (const selection of [
-      "--prefix half/prod/",
-      "half/prod/a",
-      "--prefix half/ --exclude stg",
-      "--exclude stg",
-    ])
-      await refused(site, `${undo} ${selection}`, /only copy.*"half\/prod\/a"/);
-    await output(site, `${undo} --prefix half/ --dry-run`);
-    await output(site, `${undo} --prefix half/stg/`);
-    await output(site, `${undo} --prefix half/prod/`);
-    assert.equal(await contents(kv, "half/"), ["stg/a=1"]);
-  },
-
-  async "an undo of a move's target is refused if its source has another value"(site) {
-    const kv = site.client();
-    await kv.put("reused/old", "secret");
-    const { revision } = JSON.parse(await output(site, "mv reused/old reused/new -o json"));
-    await kv.put("reused/old", "preset");
-    await refused(site, `rollback --undo ${revision} reused/new`, "only copy");
-  },
-
-  async "a flag that was turned on while another was deleted has not been moved"(site) {
-    const kv = site.client();
-    await kv.txn().put("flags/legacy", "true").put("flags/beta", "false").commit();
-    const { revision } = await kv.txn().delete("flags/legacy").put("flags/beta", "true").commit();
-    await output(site, `rollback --undo ${revision} flags/beta`);
-    assert.equal(await contents(kv, "flags/"), ["beta=false"]);
+    await fill(kv, "half/", { replicas: "2", retries: "3" });
+    const { revision } = await kv.txn().delete("half/retries").put("half/replicas", "3").commit();
+    const { stderr } = await exitsWith(0, site, `rollback --undo ${revision} half/replicas`);
+    assert.match(stderr, /partial undo.*\n.*--undo \d+/);
+    assert.equal(await contents(kv, "half/"), ["replicas=2"]);
+    await output(site, `rollback --undo ${revision}`);
+    assert.equal(await contents(kv, "half/"), ["replicas=2", "retries=3"]);
+    assert.match((await exitsWith(0, site, `rollback --undo ${revision}`)).stderr, "nothing is left to undo");
   },
 
   async "an export is not written to a variant of .env"(site) {
