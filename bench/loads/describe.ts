@@ -36,7 +36,9 @@ function storeParts(situation: StoreSituation): Part[] {
   ];
 }
 
-function describeCrowd({ clients, calls, operation, bytes, bytesPerSecond }: Crowd): string {
+function describeCrowd({ clients, calls, operation, bytes, bytesPerSecond, roundTripMs }: Crowd): string {
+  if (operation === "bulk")
+    return `bulk commands on ${calls} directories of ${size(bytes)}, ${roundTripMs} ms away`;
   const link = bytesPerSecond === undefined ? "" : ` at ${size(bytesPerSecond)}/s`;
   return `${clients} × ${calls} ${operation}s of ${size(bytes)}${link}`;
 }

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -11,10 +12,17 @@ export class Forwarders {
   private readonly servers: Server[] = [];
 
   /** Returns a new port, each of whose connections goes to the port that `pick` returns. */
-  async open(pick: () => number, bytesPerSecond: number = Infinity): Promise<number> {
+  async open(
+    pick: () => number,
+    bytesPerSecond: number = Infinity,
+    roundTripMs: number = 0,
+  ): Promise<number> {
     const server = createServer({ noDelay: true }, (near) => {
       const far = connect({ host: "127.0.0.1", port: pick(), noDelay: true });
-      const pass = (from: Socket, to: Socket): Promise<void> => pipeline(from, paced(bytesPerSecond), to);
+      const pass = (from: Socket, to: Socket): Promise<void> =>
+        roundTripMs > 0
+          ? pipeline(from, delayed(roundTripMs / 2), to)
+          : pipeline(from, paced(bytesPerSecond), to);
       Promise.all([pass(near, far), pass(far, near)]).catch(() => {
         near.destroy();
         far.destroy();
@@ -33,6 +41,17 @@ export class Forwarders {
   close(): void {
     for (const server of this.servers) server.close();
   }
+}
+
+/** Delays each chunk without holding up the next. It keeps the bytes that are under way. */
+function delayed(ms: number): Transform {
+  return new Transform({
+    transform(chunk, _encoding, done) {
+      setTimeout(() => this.push(chunk), ms);
+      done();
+    },
+    flush: (done) => void setTimeout(done, ms),
+  });
 }
 
 function paced(bytesPerSecond: number): (chunks: AsyncIterable<Buffer>) => AsyncIterable<Buffer> {

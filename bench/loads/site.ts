@@ -2,7 +2,7 @@ import { MemoryCgroup } from "../../test/support/memory-cgroup.ts";
 import { type Crowd, type MemoryLimit, MIB } from "./situation.ts";
 
 /** The work of a crowd. */
-export type Calls = Omit<Crowd, "bytesPerSecond">;
+export type Calls = Omit<Crowd, "bytesPerSecond" | "roundTripMs">;
 
 /** Clients that stay connected from one `run` to the next, unless they are C clients. */
 export interface Clients {

@@ -2,17 +2,18 @@
 import { Dice } from "../../test/faults/simulation/dice.ts";
 
 export type Language = "typescript" | "python" | "go";
-export type Operation = "put" | "get" | "sleep" | "relay" | "meet";
+export type Operation = "put" | "get" | "sleep" | "relay" | "meet" | "bulk";
 
 /** Clients that all do the same, each on a connection of its own. */
 export interface Crowd {
   readonly clients: number;
-  /** The number of calls that each client makes, one after another. */
+  /** The number of calls that each client makes, one after another. For bulk commands, the number of directories. */
   readonly calls: number;
   readonly operation: Operation;
   readonly bytes: number;
   /** The speed of each client's link, or undefined for plain loopback. */
   readonly bytesPerSecond?: number;
+  readonly roundTripMs?: number;
 }
 
 export interface MemoryLimit {
@@ -68,7 +69,7 @@ const RPC_BUFFERS_MIB = 240;
 const RUNTIME_MIB = 60;
 const LANGUAGES: Readonly<Record<Language, number>> = { typescript: 4, python: 3, go: 3 };
 
-/** Even seeds are for RPC servers, and odd seeds for the store. */
+/** Even seeds are for RPC servers, and odd seeds for the store. Those that end with 9 run bulk commands. */
 export function situationOf(seed: number): Situation {
   const dice = new Dice(seed, "situation");
   return seed % 2 === 0 ? rpcSituation(seed, dice) : storeSituation(seed, dice);
@@ -197,7 +198,20 @@ function storeSituation(seed: number, dice: Dice): StoreSituation {
     before,
     trouble: kind === "none" ? undefined : { role, kind },
     idleClients: dice.oneIn(3) ? spread(dice, 10, 2 * mostClients) : 0,
-    crowds: Array.from({ length: count }, () => storeCrowd(dice, (memoryMib * MIB) / 16, mostClients)),
+    crowds:
+      seed % 10 === 9
+        ? [bulkCrowd(dice)]
+        : Array.from({ length: count }, () => storeCrowd(dice, (memoryMib * MIB) / 16, mostClients)),
+  };
+}
+
+function bulkCrowd(dice: Dice): Crowd {
+  return {
+    clients: 1,
+    calls: spread(dice, 100, 3_000),
+    operation: "bulk",
+    bytes: spread(dice, 20, 2_000),
+    roundTripMs: 30,
   };
 }
 

@@ -5,6 +5,7 @@ import { Dice } from "../../test/faults/simulation/dice.ts";
 import { DiskCgroup } from "../../test/support/disk-cgroup.ts";
 import { succeed } from "../../test/support/languages.ts";
 import { tenantCerts } from "../../test/support/tenants.ts";
+import { BulkCommands } from "./bulk-commands.ts";
 import { ProgramClients } from "./clients.ts";
 import { Forwarders } from "./forwarders.ts";
 import type { Clients, SeparateClient, Site } from "./site.ts";
@@ -67,7 +68,14 @@ export class StoreSite implements Site {
     return client;
   }
 
-  async crowd({ bytesPerSecond }: Crowd): Promise<Clients> {
+  async crowd({ operation, bytesPerSecond, roundTripMs }: Crowd): Promise<Clients> {
+    if (operation === "bulk") {
+      const far = await Promise.all(
+        this.ports.map((port) => this.forwarders.open(() => port, Infinity, roundTripMs)),
+      );
+      const addresses = far.map((port) => `127.0.0.1:${port}`);
+      return new BulkCommands((...args) => this.kvClientAt(addresses, args), this.servers.directory);
+    }
     const ports = await Promise.all(this.ports.map((port) => this.forwarders.link(port, bytesPerSecond)));
     return this.clientsAt(ports, bytesPerSecond === undefined ? 0 : LONG_TIMEOUT_MS);
   }
@@ -137,10 +145,14 @@ export class StoreSite implements Site {
   }
 
   private kvClient(...args: string[]): Promise<string> {
-    const flags = [
-      `--server=${this.servers.servers.map(({ address }) => address)}`,
-      `--timeout=${LONG_TIMEOUT_MS}ms`,
-    ];
+    return this.kvClientAt(
+      this.servers.servers.map(({ address }) => address),
+      args,
+    );
+  }
+
+  private kvClientAt(addresses: readonly string[], args: readonly string[]): Promise<string> {
+    const flags = [`--server=${addresses}`, `--timeout=${LONG_TIMEOUT_MS}ms`];
     if (this.certs !== undefined) flags.push(`--certs=${this.certs}`);
     return succeed([process.execPath, join(this.root, "bin", "kv_client"), ...flags, ...args]);
   }
