@@ -2,7 +2,7 @@ import { isUtf8 } from "node:buffer";
 import { MarkPlan } from "../../kv/bulk/marks/mark-plan.ts";
 import { addMarkWrites, MarkWriter } from "../../kv/bulk/marks/mark-writer.ts";
 import { levelOf } from "../../kv/bulk/marks/stored-marks.ts";
-import { StoreReader } from "../../kv/bulk/store-reader.ts";
+import { StoreReader } from "../../kv/bulk/reading/store-reader.ts";
 import type { KvPutOptions } from "../../kv/client/arguments/call-options.ts";
 import { KvConditionsError } from "../../kv/client/errors.ts";
 import type { KvClient } from "../../kv/client/kv-client.ts";

@@ -6,17 +6,18 @@
  * 2. Check. A finding with the effect "refused" stops the change. Nothing has been written by then.
  * 3. Apply. A plan that fits in one transaction is atomic, and a larger one is written in batches.
  *
+ * `changes/` has the kinds of change. They use `reading/`, `files/` and `checks/`, and are followed by `marks/` and `writing/`.
  * The results and errors are data. `kv_client` and the HTTP API turn them into text.
  */
 import type { KvSpanOptions, KvTransaction } from "../client/keys/transaction.ts";
 import { KV_ITEM_MAX, KV_OPS_MAX } from "../gen/kv.ts";
-import { BulkError, requireNoRefusal } from "./errors.ts";
-import type { Findings } from "./findings.ts";
-import { IsolatedWrite, type OwnedRanges } from "./isolated-write.ts";
+import { BulkError, requireNoRefusal } from "./base/errors.ts";
+import type { Findings } from "./base/findings.ts";
 import type { MarkRules } from "./marks/mark-plan.ts";
-import { Plan, type WriteCounts } from "./plan.ts";
-import { isConflict, isTooLarge, StepWriter } from "./step-writer.ts";
-import type { StoreReader } from "./store-reader.ts";
+import type { StoreReader } from "./reading/store-reader.ts";
+import { IsolatedWrite, type OwnedRanges } from "./writing/isolated-write.ts";
+import { Plan, type WriteCounts } from "./writing/plan.ts";
+import { isConflict, isTooLarge, StepWriter } from "./writing/step-writer.ts";
 
 /** A wanted state of some keys. `Import`, `Rollback` and `Copy` implement it. */
 export interface Change {

@@ -3,7 +3,7 @@ import type { FileHandle } from "node:fs/promises";
 import { mock } from "node:test";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { openSource } from "../../../src/kv/bulk/import-export/import-source.ts";
+import { openSource } from "../../../src/kv/bulk/files/import-source.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { withMocks } from "../../support/with-mocks.ts";
 

@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { Plan } from "../../../src/kv/bulk/plan.ts";
-import { type BulkClient, StoreReader } from "../../../src/kv/bulk/store-reader.ts";
+import { type BulkClient, StoreReader } from "../../../src/kv/bulk/reading/store-reader.ts";
+import { Plan } from "../../../src/kv/bulk/writing/plan.ts";
 
 test("a plan writes each key once, but may move a key away and put another in its place", async () => {
   await using plan = new Plan(new StoreReader({} as BulkClient), 1, { describes: () => true });

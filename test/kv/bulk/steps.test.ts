@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { BulkError } from "../../../src/kv/bulk/errors.ts";
-import { PLAN_MEMORY_BYTES } from "../../../src/kv/bulk/policy.ts";
-import { type PlannedStep, StepLog } from "../../../src/kv/bulk/steps.ts";
+import { BulkError } from "../../../src/kv/bulk/base/errors.ts";
+import { PLAN_MEMORY_BYTES } from "../../../src/kv/bulk/base/policy.ts";
+import { type PlannedStep, StepLog } from "../../../src/kv/bulk/base/steps.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 

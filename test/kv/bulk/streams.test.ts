@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { mapAhead, readAhead } from "../../../src/kv/bulk/streams.ts";
+import { mapAhead, readAhead } from "../../../src/kv/bulk/base/streams.ts";
 import { turns } from "../../support/until.ts";
 
 /** Consumes items slowly, so that work ahead fails before it is awaited. Returns the items, followed by the error. */

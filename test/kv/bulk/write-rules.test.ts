@@ -1,6 +1,10 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { type RestoreAction, restoreActionFor, type WritePolicy } from "../../../src/kv/bulk/write-rules.ts";
+import {
+  type RestoreAction,
+  restoreActionFor,
+  type WritePolicy,
+} from "../../../src/kv/bulk/checks/write-rules.ts";
 import type { KvEntry } from "../../../src/kv/client/keys/entries.ts";
 
 function entry(modRevision: number, fields: Partial<KvEntry> = {}): KvEntry {

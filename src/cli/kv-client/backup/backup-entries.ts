@@ -1,4 +1,4 @@
-import { startsWith } from "../../../kv/bulk/key-prefix.ts";
+import { startsWith } from "../../../kv/bulk/base/key-prefix.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { type StoreLease, StoreLeaseKind, StoreRecordKind } from "../../../kv/gen/store.ts";
 import { leasePageIn } from "../../../kv/native/state/restored-leases.ts";

@@ -1,6 +1,6 @@
 /** Tells what the name of a file states about its format. */
 import { stat } from "node:fs/promises";
-import { isExportFile } from "../../../kv/bulk/import-export/import-source.ts";
+import { isExportFile } from "../../../kv/bulk/files/import-source.ts";
 import type { ConfigFormat } from "../../../kv/formats/config/config-file.ts";
 import { rejection } from "./explain.ts";
 

@@ -1,6 +1,6 @@
-import type { Plan } from "../../../kv/bulk/plan.ts";
-import type { Write } from "../../../kv/bulk/steps.ts";
-import type { StoreReader } from "../../../kv/bulk/store-reader.ts";
+import type { Write } from "../../../kv/bulk/base/steps.ts";
+import type { StoreReader } from "../../../kv/bulk/reading/store-reader.ts";
+import type { Plan } from "../../../kv/bulk/writing/plan.ts";
 import { nameOfEntry } from "../../../kv/document/marks.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";

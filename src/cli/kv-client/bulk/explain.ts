@@ -1,7 +1,7 @@
 /** Turns the errors of the bulk library into messages and exit codes. */
 import { quoteData } from "../../../base/quote-data.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
-import { BulkError, type Obstacle } from "../../../kv/bulk/errors.ts";
+import { BulkError, type Obstacle } from "../../../kv/bulk/base/errors.ts";
 import { hasCode } from "../../../kv/client/calls/try-failure.ts";
 import { KvRefusedError } from "../../../kv/client/errors.ts";
 import { KV_KEY_MAX } from "../../../kv/gen/kv.ts";

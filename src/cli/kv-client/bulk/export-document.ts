@@ -1,6 +1,6 @@
 /** The parts of `export --format`, which writes the keys under a prefix as one configuration file. */
 import { readFile } from "node:fs/promises";
-import type { Export } from "../../../kv/bulk/import-export/export.ts";
+import type { Export } from "../../../kv/bulk/changes/export.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { type DocumentMap, documentOf } from "../../../kv/document/document.ts";
 import { DocumentError } from "../../../kv/document/document-error.ts";

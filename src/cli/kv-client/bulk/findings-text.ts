@@ -1,6 +1,6 @@
 /** The text for each finding of a bulk change. */
 import { quoteData } from "../../../base/quote-data.ts";
-import type { Finding, Findings, Reason } from "../../../kv/bulk/findings.ts";
+import type { Finding, Findings, Reason } from "../../../kv/bulk/base/findings.ts";
 import { KV_KEY_MAX, KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";

@@ -3,6 +3,8 @@
  * `runChange`.
  */
 import { assertPolicy } from "../../../base/assert-policy.ts";
+import { CONCURRENT_BATCHES, FAST_BATCH_MS } from "../../../kv/bulk/base/policy.ts";
+import { writesOf } from "../../../kv/bulk/base/steps.ts";
 import {
   applyChange,
   type Change,
@@ -11,8 +13,6 @@ import {
   expectedResult,
   planChange,
 } from "../../../kv/bulk/change.ts";
-import { CONCURRENT_BATCHES, FAST_BATCH_MS } from "../../../kv/bulk/policy.ts";
-import { writesOf } from "../../../kv/bulk/steps.ts";
 import { DEFAULT_COMMAND_TIMEOUT_MS } from "../../policy.ts";
 import type { CommandContext } from "../command-context.ts";
 import { Progress } from "../output/progress.ts";

@@ -1,6 +1,6 @@
 /** The check of a prefix for the commands that act on all its keys without a plan. */
-import { Findings } from "../../../kv/bulk/findings.ts";
-import { SiblingCheck } from "../../../kv/bulk/separators.ts";
+import { Findings } from "../../../kv/bulk/base/findings.ts";
+import { SiblingCheck } from "../../../kv/bulk/checks/separators.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { findingText } from "./findings-text.ts";

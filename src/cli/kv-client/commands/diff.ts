@@ -1,6 +1,6 @@
-import { Exclusions } from "../../../kv/bulk/exclusions.ts";
-import { Findings } from "../../../kv/bulk/findings.ts";
-import { isInRanges } from "../../../kv/bulk/key-prefix.ts";
+import { Findings } from "../../../kv/bulk/base/findings.ts";
+import { isInRanges } from "../../../kv/bulk/base/key-prefix.ts";
+import { Exclusions } from "../../../kv/bulk/reading/exclusions.ts";
 import type { KvRangeOptions } from "../../../kv/client/arguments/call-options.ts";
 import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
 import type { KvPair } from "../../../kv/client/keys/results.ts";

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { JobProcesses } from "../../../base/os/job-processes.ts";
 import { IS_WINDOWS } from "../../../base/os/platform.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
-import { startsWith } from "../../../kv/bulk/key-prefix.ts";
+import { startsWith } from "../../../kv/bulk/base/key-prefix.ts";
 import type { DocumentValue } from "../../../kv/document/document.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";

@@ -1,16 +1,16 @@
 import { stat } from "node:fs/promises";
 import { describeSystemError } from "../../../base/system-error.ts";
-import { Exclusions } from "../../../kv/bulk/exclusions.ts";
 import {
   Export,
   type ExportSelection,
   type ExportSource,
   listSource,
   storeSource,
-} from "../../../kv/bulk/import-export/export.ts";
-import { isExportFile } from "../../../kv/bulk/import-export/import-source.ts";
-import { TreeWriter } from "../../../kv/bulk/import-export/tree-writer.ts";
-import { endsInName } from "../../../kv/bulk/separators.ts";
+} from "../../../kv/bulk/changes/export.ts";
+import { endsInName } from "../../../kv/bulk/checks/separators.ts";
+import { isExportFile } from "../../../kv/bulk/files/import-source.ts";
+import { TreeWriter } from "../../../kv/bulk/files/tree-writer.ts";
+import { Exclusions } from "../../../kv/bulk/reading/exclusions.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import type { ConfigFormat } from "../../../kv/formats/config/config-file.ts";
 import type { EnvOptions } from "../../../kv/formats/config/env-writer.ts";

@@ -1,4 +1,4 @@
-import { Exclusions } from "../../../kv/bulk/exclusions.ts";
+import { Exclusions } from "../../../kv/bulk/reading/exclusions.ts";
 import type { KvListOptions } from "../../../kv/client/arguments/call-options.ts";
 import { boundsOf } from "../../../kv/client/arguments/read-arguments.ts";
 import { separatorOf } from "../../../kv/client/keys/lists.ts";

@@ -11,11 +11,11 @@ import { InvariantError } from "../../platform/invariant.ts";
 import type { KeySpan } from "../../protocol/arguments.ts";
 import { endOfPrefix } from "../../protocol/key-prefix.ts";
 import { expiryOf } from "../../protocol/model/expiry.ts";
-import type { Exclusions } from "../exclusions.ts";
-import { isInRanges, type PrefixChange } from "../key-prefix.ts";
-import { KeySet } from "../key-set.ts";
-import { BATCH_STEPS } from "../policy.ts";
-import type { StoreReader } from "../store-reader.ts";
+import { isInRanges, type PrefixChange } from "../base/key-prefix.ts";
+import { KeySet } from "../base/key-set.ts";
+import { BATCH_STEPS } from "../base/policy.ts";
+import type { Exclusions } from "../reading/exclusions.ts";
+import type { StoreReader } from "../reading/store-reader.ts";
 import { directoriesOf, levelOf, mayUseMarks, StoredMarks } from "./stored-marks.ts";
 
 /** How a change treats marks. */

@@ -2,7 +2,7 @@ import { KvConditionsError } from "../../client/errors.ts";
 import type { KvTransaction } from "../../client/keys/transaction.ts";
 import { nextMarksKey } from "../../document/marks.ts";
 import { haveSameEffect } from "../../formats/config/config-marks.ts";
-import { type RevisionCheck, type Step, type Write, writesOf } from "../steps.ts";
+import { type RevisionCheck, type Step, type Write, writesOf } from "../base/steps.ts";
 import type { MarkEdit, MarkPlan } from "./mark-plan.ts";
 import { directoriesOf, type StoredMarks } from "./stored-marks.ts";
 

@@ -15,8 +15,8 @@ import {
 } from "../../document/marks.ts";
 import { KV_KEY_MAX, KV_MAY_READ, KV_OPS_MAX } from "../../gen/kv.ts";
 import type { KeySpan } from "../../protocol/arguments.ts";
-import type { Write } from "../steps.ts";
-import type { StoreReader } from "../store-reader.ts";
+import type { Write } from "../base/steps.ts";
+import type { StoreReader } from "../reading/store-reader.ts";
 
 /** One of the keys that hold a directory's marks. */
 export interface Part {

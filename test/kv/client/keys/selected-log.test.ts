@@ -1,7 +1,7 @@
 /** The searches of an undo by time, against the real handler of KV_LOG. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { Exclusions } from "../../../../src/kv/bulk/exclusions.ts";
+import { Exclusions } from "../../../../src/kv/bulk/reading/exclusions.ts";
 import { findRevision } from "../../../../src/kv/client/keys/revision-search.ts";
 import { newestEntries, oldestEntries } from "../../../../src/kv/client/keys/selected-log.ts";
 import type { KvLogArgs } from "../../../../src/kv/gen/kv.ts";

@@ -1,8 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import * as assert from "uvu/assert";
-import { Findings } from "../../../../src/kv/bulk/findings.ts";
-import { TreeWriter } from "../../../../src/kv/bulk/import-export/tree-writer.ts";
+import { Findings } from "../../../../src/kv/bulk/base/findings.ts";
+import { TreeWriter } from "../../../../src/kv/bulk/files/tree-writer.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { type CommandTests, contents, directory, exitsWith, file, fill, output } from "./support.ts";
 

@@ -1,5 +1,5 @@
 import * as assert from "uvu/assert";
-import { StoreReader } from "../../../../src/kv/bulk/store-reader.ts";
+import { StoreReader } from "../../../../src/kv/bulk/reading/store-reader.ts";
 import { runKvClient } from "../../../support/run-kv-client.ts";
 import {
   beforeFirstTransaction,
