@@ -1,7 +1,8 @@
-// test-limit-ms: 3600000
+// test-limit-ms: 300000
+// test-budget-s: 30
 /**
  * A property test of the types of values, on both engines. `commands/bulk-model.ts` covers leases, locks and writers of the
- * same keys. `SUNDIAL_MODEL_SEEDS=500` runs that many seeds.
+ * same keys. For more seeds: `SUNDIAL_MODEL_SEEDS=500 node test/system/behaviour/typed-model.test.ts`.
  */
 import { test } from "uvu";
 import * as assert from "uvu/assert";

@@ -1,6 +1,5 @@
 /** Reads the keys that hold marks, and works out their values after an edit. */
 import { isUtf8 } from "node:buffer";
-import { hasCode, isForbidden } from "../../client/calls/try-failure.ts";
 import type { KvEntry } from "../../client/keys/entries.ts";
 import { DocumentError } from "../../document/document-error.ts";
 import {
@@ -16,7 +15,7 @@ import {
 import { KV_KEY_MAX, KV_MAY_READ, KV_OPS_MAX } from "../../gen/kv.ts";
 import type { KeySpan } from "../../protocol/arguments.ts";
 import type { Write } from "../base/steps.ts";
-import type { StoreReader } from "../reading/store-reader.ts";
+import { ignoreUnreadable, type StoreReader } from "../reading/store-reader.ts";
 
 /** One of the keys that hold a directory's marks. */
 export interface Part {
@@ -191,9 +190,4 @@ export class StoredMarks {
       if (directory !== undefined && directories.has(directory)) this.update([entry], entry.modRevision);
     }
   }
-}
-
-/** A gateway's own permissions in etcd can be narrower than the user's, and etcd can hold values that are too large. */
-function ignoreUnreadable(error: unknown): undefined {
-  if (!isForbidden(error) && !hasCode(error, "TOO_LARGE")) throw error;
 }

@@ -8,7 +8,7 @@ import { hasCode, isForbidden } from "../../client/calls/try-failure.ts";
 import { type KvEntry, listEntries } from "../../client/keys/entries.ts";
 import type { KvSpanOptions } from "../../client/keys/transaction.ts";
 import type { KvClient } from "../../client/kv-client.ts";
-import { KV_ENTRIES, KV_WHOAMI, KvConsistency, type KvHeader } from "../../gen/kv.ts";
+import { KV_ENTRIES, KV_MAY_READ, KV_WHOAMI, KvConsistency, type KvHeader } from "../../gen/kv.ts";
 import type { KeySpan } from "../../protocol/arguments.ts";
 import { Allowance } from "../../protocol/model/allowance.ts";
 import type { Findings } from "../base/findings.ts";
@@ -46,6 +46,11 @@ export function hasValue(entry: KvEntry | undefined, value: Buffer): boolean {
 /** Whether two entries are known to have the same value. An entry that was read without its value has none. */
 export function haveSameValue(a: KvEntry, b: KvEntry): boolean {
   return a.size === b.size && hasValue(a, b.value);
+}
+
+/** A gateway's own permissions in etcd can be narrower than the user's, and etcd can hold values that are too large. */
+export function ignoreUnreadable(error: unknown): undefined {
+  if (!isForbidden(error) && !hasCode(error, "TOO_LARGE")) throw error;
 }
 
 /** Reads keys with their expiry, for bulk changes. */
@@ -87,13 +92,13 @@ export class StoreReader<Client extends BulkClient = BulkClient> {
     compared?: readonly { readonly value: Buffer }[],
   ): Promise<(KvEntry | undefined)[]> {
     if (keys.length === 0) return [];
-    const range = { ...options, ...spanAround(keys), limit: 2 * keys.length };
-    const { entries, more } = await this.firstPage(range).catch((error: unknown) => {
-      // Fall back to reading the keys one by one, because the range may include other keys that are forbidden or too
-      // large.
-      if (isForbidden(error) || hasCode(error, "TOO_LARGE")) return { entries: [] as KvEntry[], more: true };
-      throw error;
-    });
+    const span = spanAround(keys);
+    const range = { ...options, ...span, limit: 2 * keys.length };
+    // The keys are read one by one if the range includes other keys that are forbidden or too large.
+    const page = (await this.may(KV_MAY_READ, span))
+      ? await this.firstPage(range).catch(ignoreUnreadable)
+      : undefined;
+    const { entries = [], more = true } = page ?? {};
     if (entries.length === 0 && !more) return keys.map(() => undefined);
     if (entries.length === keys.length && entries.every(({ key }, at) => key.equals(keys[at]!)))
       return [...entries];
