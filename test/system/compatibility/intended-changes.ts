@@ -39,6 +39,21 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     today: '"featureLevel":17',
   },
   {
+    changelog: "It skips a key that has its earlier value again",
+    kind: "http",
+    at: "GET /v1/undo?revision=3",
+    released:
+      '409,"headers":{"content-type":"application/problem+json"},"body":{"title":"string","status":409,"code":"CONFLICT","detail":"string","key":"cfg/b/c"}',
+    today: '200,"headers":{"content-type":"application/json"},"body":{"restored":[],"deleted":[]}',
+  },
+  {
+    changelog: "It skips a key that has its earlier value again",
+    kind: "http",
+    at: "POST /v1/undo?revision=4&readableOnly",
+    released: '"keyHex":"ff"',
+    today: '"skipped":[]',
+  },
+  {
     changelog: "keeps its quotes in an export",
     kind: "command",
     at: "export --prefix=document/ --format=yaml",
