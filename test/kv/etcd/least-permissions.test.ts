@@ -79,8 +79,8 @@ async function undoesRevisions(gateway: Gateway): Promise<void> {
   assert.equal(await contents(kv, "app/undo/"), ["a=1", "b=1"]);
 
   const outdated = await change();
-  await kv.delete("app/undo/c");
-  assert.match((await exitsWith(1, gateway, undo(outdated))).stderr, /app\/undo\/c.* changed again/);
+  await kv.delete("app/undo/a");
+  assert.match((await exitsWith(1, gateway, undo(outdated))).stderr, /app\/undo\/a.* changed again/);
   assert.match((await exitsWith(4, gateway, `rollback --undo ${outdated.revision}`)).stderr, "use --prefix");
 }
 

@@ -11,7 +11,6 @@ import { readAhead } from "../base/streams.ts";
 import type { Change } from "../change.ts";
 import { SiblingCheck } from "../checks/separators.ts";
 import {
-  type KeyVersions,
   type RestoreAction,
   type RestoreObstacle,
   restoreActionFor,
@@ -19,7 +18,7 @@ import {
 } from "../checks/write-rules.ts";
 import type { MarkRules } from "../marks/mark-plan.ts";
 import { markedDirectoryOf, marksIn } from "../marks/stored-marks.ts";
-import { joinByKey, keysChangedAt, readableKeysChangedAt } from "../reading/differences.ts";
+import { joinByKey, type KeyVersions, keysChangedAt, readableKeysChangedAt } from "../reading/differences.ts";
 import type { Exclusions } from "../reading/exclusions.ts";
 import { pagesOfRanges } from "../reading/included-ranges.ts";
 import { type BulkClient, type EntryPage, StoreReader } from "../reading/store-reader.ts";

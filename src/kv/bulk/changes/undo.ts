@@ -3,9 +3,8 @@ import type { KvEntry } from "../../client/keys/entries.ts";
 import { nameOfEntry } from "../../document/marks.ts";
 import { expiryOf } from "../../protocol/model/expiry.ts";
 import { BATCH_BYTES, BATCH_STEPS } from "../base/policy.ts";
-import type { KeyVersions } from "../checks/write-rules.ts";
 import { markedDirectoryOf, StoredMarks } from "../marks/stored-marks.ts";
-import { changesOfKeys } from "../reading/differences.ts";
+import { changesOfKeys, type KeyVersions } from "../reading/differences.ts";
 import { haveSameValue, type StoreReader } from "../reading/store-reader.ts";
 
 /** The reversal of one revision's changes to some keys. */

@@ -4,6 +4,7 @@
  */
 import type { KvEntry } from "../../client/keys/entries.ts";
 import { type Expiry, expiryOf } from "../../protocol/model/expiry.ts";
+import type { KeyVersions } from "../reading/differences.ts";
 
 /** The choices in writing an earlier value of a key. Each is off by default. */
 export interface WritePolicy {
@@ -19,12 +20,6 @@ export interface WritePolicy {
   readonly replacesUnknown?: boolean | undefined;
   /** Write the old value even if the key already has it. */
   readonly rewritesEqualValues?: boolean | undefined;
-}
-
-/** A key at an earlier revision and now. An entry is undefined if the key does not exist at that time. */
-export interface KeyVersions {
-  readonly past: KvEntry | undefined;
-  readonly current: KvEntry | undefined;
 }
 
 /** Why a key is not restored. */

@@ -3,8 +3,13 @@ import { changesAround, changesAt, changesBetween } from "../../client/keys/chan
 import type { KvEntry } from "../../client/keys/entries.ts";
 import type { KvSpanOptions } from "../../client/keys/transaction.ts";
 import type { KvClient } from "../../client/kv-client.ts";
-import type { KeyVersions } from "../checks/write-rules.ts";
 import type { EntryPage, StoreReader } from "./store-reader.ts";
+
+/** A key at an earlier revision and now. An entry is undefined if the key does not exist at that time. */
+export interface KeyVersions {
+  readonly past: KvEntry | undefined;
+  readonly current: KvEntry | undefined;
+}
 
 export interface KeyChange {
   readonly key: Buffer<ArrayBuffer>;
