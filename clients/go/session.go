@@ -3,12 +3,17 @@ package kv
 import (
 	"context"
 	"crypto/rand"
+	"errors"
+	"slices"
 	"time"
 
 	wire "sundial.example/kv/gen/kv"
 )
 
 const sessionLife = wire.KV_SESSION_MIN_MS * time.Millisecond
+
+// A write with one of these results is recorded in its session. Other refusals can come before the log.
+var recorded = []wire.KvStatus{wire.KV_OK, wire.KV_CONFLICT, wire.KV_NOT_FOUND}
 
 // session carries one write at a time, see idl/kv.x.
 type session struct {
@@ -31,6 +36,7 @@ func write[Args, Res any](
 	options.isWrite = true
 	for {
 		var s session
+		res, err = *new(Res), nil
 		c.mu.Lock()
 		if last := len(c.sessions) - 1; last >= 0 && time.Since(c.sessions[last].used) < sessionLife {
 			s, c.sessions = c.sessions[last], c.sessions[:last]
@@ -45,17 +51,31 @@ func write[Args, Res any](
 		}
 		s.sequence, s.used = s.sequence+1, time.Now().Round(0)
 		*id, *sequence = s.id, s.sequence
-		res, err = call(ctx, c, proc, *args, options)
+		if c.abandoned.count.Load() > 0 {
+			err = c.barAbandoned(ctx, writtenKeys(args, options), s.id)
+		}
+		if err == nil {
+			res, err = call(ctx, c, proc, *args, options)
+		}
 		a := answerOf(&res)
+		if a.cluster == 0 && errors.Is(err, ErrUncertain) {
+			c.abandoned.add(s, writtenKeys(args, options))
+		} else if c.abandoned.count.Load() > 0 && a.cluster != 0 && slices.Contains(recorded, a.status) {
+			c.abandoned.noteBarred(s)
+		}
 		isLost := a.status == wire.KV_SESSION_EXPIRED || a.status == wire.KV_SEQUENCE_OLD
 		// A first write that got no answer may still open its session at any time.
 		if !isLost && (s.sequence > 1 || a.cluster != 0) {
-			c.mu.Lock()
-			c.sessions = append(c.sessions, s)
-			c.mu.Unlock()
+			c.giveBackSession(s)
 		}
 		if !isLost || s.sequence == 1 {
 			return res, err
 		}
 	}
+}
+
+func (c *Client) giveBackSession(s session) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sessions = append(c.sessions, s)
 }

@@ -21,6 +21,8 @@ export interface TcpProxyOptions {
 export class TcpProxy {
   /** All that went through, in its order. */
   readonly passed: PassedBytes[] = [];
+  /** The clients' bytes that were discarded while `isHung` was set. */
+  readonly discarded: Uint8Array[] = [];
   readonly host: string;
   /** How many it has accepted. */
   connections = 0;
@@ -128,6 +130,7 @@ export class TcpProxy {
     this.sockets.add(source);
     source.on("error", () => sink.destroy());
     source.on("data", (bytes: Buffer) => {
+      if (this.isHung && from === "client") this.discarded.push(bytes);
       if (this.isHung || this.dropped.has(source)) return;
       if (from === "server" && this.losesReply) {
         this.losesReply = false;

@@ -23,6 +23,8 @@ class BorrowingClient(AsyncClient):
     """The asyncio client inside a blocking client."""
 
     _lender: Engine | None = None
+    # Calls that overlap come from different threads, and so have no order that a program could rely on.
+    _orders_writes = False
 
     def __getstate__(self) -> dict[str, object]:
         return {**super().__getstate__(), "_lender": None}

@@ -114,8 +114,10 @@ export const kvRevisionCodec: Codec<KvRevision> = {
  * the same
  * sequence, to any server: you get the original result, and the write is not applied again. Stop retrying
  * after
- * KV_SESSION_MIN_MS. If you give up on the write with sequence 1, start a new session for the next write.
- * Eight zero bytes
+ * KV_SESSION_MIN_MS. If you give up on the write with sequence 1, start a new session for the next write. To
+ * make sure that
+ * a write which you gave up is not applied later, send an empty KV_TXN with its session and sequence. Eight
+ * zero bytes
  * mean "no session": such a write is applied every time it arrives.
  *
  * `typedef opaque kv_session[KV_SESSION_SIZE]`

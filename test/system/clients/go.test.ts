@@ -7,6 +7,8 @@ import { ROOT } from "../../support/child-programs.ts";
 import { goCommand, lackOfGo } from "../../support/languages.ts";
 import { testScenarios } from "./scenarios.ts";
 
-testScenarios("Go", lackOfGo(), () => goCommand(join(ROOT, "test/system/clients/drivers/driver.go")));
+testScenarios("Go", "blocking", lackOfGo(), () =>
+  goCommand(join(ROOT, "test/system/clients/drivers/driver.go")),
+);
 
 test.run();

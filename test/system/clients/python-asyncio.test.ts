@@ -6,6 +6,6 @@ import { lackOfPython } from "../../support/languages.ts";
 import { pythonDriver } from "./python-driver.ts";
 import { testScenarios } from "./scenarios.ts";
 
-testScenarios("Python with asyncio", lackOfPython(), () => pythonDriver("asyncio"));
+testScenarios("Python with asyncio", "asynchronous", lackOfPython(), () => pythonDriver("asyncio"));
 
 test.run();

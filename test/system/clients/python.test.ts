@@ -6,6 +6,6 @@ import { lackOfPython } from "../../support/languages.ts";
 import { pythonDriver } from "./python-driver.ts";
 import { testScenarios } from "./scenarios.ts";
 
-testScenarios("Python", lackOfPython(), () => pythonDriver("blocking"));
+testScenarios("Python", "blocking", lackOfPython(), () => pythonDriver("blocking"));
 
 test.run();

@@ -33,6 +33,11 @@ import type { Scenarios, Stage } from "./scenarios/stage.ts";
 import { UPDATE_SCENARIOS } from "./scenarios/updates.ts";
 import { VALUE_SCENARIOS } from "./scenarios/values.ts";
 import { WATCH_SCENARIOS } from "./scenarios/watches.ts";
+import {
+  ABANDONED_WRITE_SCENARIOS,
+  ORDERED_WRITE_SCENARIOS,
+  UNORDERED_WRITE_SCENARIOS,
+} from "./scenarios/write-order.ts";
 
 export const SCENARIOS: Scenarios = {
   ...SERVER_SCENARIOS,
@@ -56,6 +61,9 @@ export const SCENARIOS: Scenarios = {
   ...UPDATE_SCENARIOS,
   ...NAMESPACE_SCENARIOS,
   ...VALUE_SCENARIOS,
+  ...ABANDONED_WRITE_SCENARIOS,
+  ...ORDERED_WRITE_SCENARIOS,
+  ...UNORDERED_WRITE_SCENARIOS,
   ...LOG_SCENARIOS,
   ...JOB_SCENARIOS,
   ...SECURE_JOB_SCENARIOS,
@@ -80,6 +88,7 @@ const SELECTED = new RegExp(process.env["SUNDIAL_SCENARIOS"] ?? "");
 /** @param build  makes the command that starts the driver */
 export function testScenarios(
   language: string,
+  calls: "blocking" | "asynchronous",
   lack: string | undefined,
   build: () => Promise<string[]>,
 ): void {
@@ -108,7 +117,9 @@ export function testScenarios(
       await proxy.close();
     }
   };
+  const ofOtherClients = calls === "blocking" ? ORDERED_WRITE_SCENARIOS : UNORDERED_WRITE_SCENARIOS;
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
+    if (name in ofOtherClients) continue;
     const usesTls = SCENARIOS_WITH_TLS.some((scenarios) => name in scenarios);
     const lackOfTools = lackOf([
       ...(usesTls ? CERTIFICATE_TOOLS_MISSING : []),

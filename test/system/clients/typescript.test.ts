@@ -8,7 +8,7 @@ import { testScenarios } from "./scenarios.ts";
 
 const DRIVER = new URL("./drivers/driver.ts", import.meta.url);
 
-testScenarios("TypeScript", undefined, async () => [
+testScenarios("TypeScript", "asynchronous", undefined, async () => [
   process.execPath,
   ...loaderFlags(DRIVER),
   fileURLToPath(DRIVER),

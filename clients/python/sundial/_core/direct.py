@@ -6,12 +6,15 @@ from collections.abc import Generator
 
 from .._rpc_messages import read_plain_success
 from ..gen.kv import KvStatus
+from .abandoned_writes import written_keys
 from .connection import Connection
-from .engine import Operation
+from .engine import Engine, Operation
 from .loan import PATIENCE, Loan, Request
 from .procedures import Procedure, Response
+from .tasks import call_from_thread
 
-_ORDINARY_STATUSES = (KvStatus.KV_OK, KvStatus.KV_NOT_FOUND, KvStatus.KV_CONFLICT)
+#: A write with one of these results is recorded in its session. Other refusals can come before the log.
+RECORDED_STATUSES = (KvStatus.KV_OK, KvStatus.KV_NOT_FOUND, KvStatus.KV_CONFLICT)
 
 
 def attempt[Args, Res: Response](
@@ -23,6 +26,7 @@ def attempt[Args, Res: Response](
     patience = min(PATIENCE, (operation.deadline - now) / 2, engine.cluster.try_timeout or PATIENCE)
     if (
         patience <= 0
+        or (procedure.uses_session and engine.abandoned.by_session)
         or loan.endpoint is not engine.servers.preferred
         or (engine.nearest and engine.nearest.is_survey_due)
     ):
@@ -39,7 +43,7 @@ def attempt[Args, Res: Response](
     if (
         response is None
         or response.header.cluster != engine.cluster.id
-        or response.result.status not in _ORDINARY_STATUSES
+        or response.result.status not in RECORDED_STATUSES
     ):
         return None
     loan.request = None
@@ -47,6 +51,12 @@ def attempt[Args, Res: Response](
     if session is not None:
         engine.sessions.give_back(session)
     return response
+
+
+def abandon(engine: Engine, loan: Loan[Connection], args: object) -> None:
+    """Records a write that an exception has interrupted before the event loop could take it over."""
+    if (request := loan.request) is not None and (session := request.session) is not None:
+        call_from_thread(engine.loop, engine.abandoned.add, session, session.sequence, written_keys(args))
 
 
 @types.coroutine

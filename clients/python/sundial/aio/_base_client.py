@@ -42,6 +42,9 @@ _PROGRESS_INTERVAL = 2
 class BaseClient:
     """The calls of `Client`, on which `Namespace` is built. `Client` adds the methods that need a namespace."""
 
+    #: Whether overlapping puts and deletes of one key take effect in the order of the calls (rule 10.2).
+    _orders_writes = True
+
     def __init__(
         self,
         servers: Sequence[str] | None = None,
@@ -126,7 +129,8 @@ class BaseClient:
         key = key_bytes(key)
         value = to_bytes(value)
         with self._operation(timeout, Write) as operation:
-            await wait_for_turn(operation, key)
+            if self._orders_writes:
+                await wait_for_turn(operation, key)
             if ttl is not None:
                 return await writes.put_expiring(operation, op.put(key, value), ttl, if_revision, if_exists)
             if lease is not None or if_exists or keep_lease:
@@ -138,7 +142,8 @@ class BaseClient:
         """Deletes a key and returns whether it existed."""
         key = key_bytes(key)
         with self._operation(timeout, Write) as operation:
-            await wait_for_turn(operation, key)
+            if self._orders_writes:
+                await wait_for_turn(operation, key)
             return await writes.delete(operation, key, if_revision)
 
     async def txn(self, *branches: Branch, timeout: float | None = None) -> kv.KvTxnOk:

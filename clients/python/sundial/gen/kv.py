@@ -117,7 +117,8 @@ def write_kv_revision(w: xdr.Writer, v: KvRevision) -> None:
 # A session makes writes happen exactly once. Generate eight random bytes (getrandom(2) will do), send the first write
 # with sequence 1, the next with 2, and so on, one write at a time. If a reply is lost, resend the write with the same
 # sequence, to any server: you get the original result, and the write is not applied again. Stop retrying after
-# KV_SESSION_MIN_MS. If you give up on the write with sequence 1, start a new session for the next write. Eight zero bytes
+# KV_SESSION_MIN_MS. If you give up on the write with sequence 1, start a new session for the next write. To make sure that
+# a write which you gave up is not applied later, send an empty KV_TXN with its session and sequence. Eight zero bytes
 # mean "no session": such a write is applied every time it arrives.
 type KvSession = bytes
 

@@ -184,7 +184,8 @@ export class Delivery implements TimeoutExtender {
     const queue = this.limits.usesQueue === true ? this.servers.queue : undefined;
     const admittedMs = this.attemptStartedMs;
     try {
-      recipient.begin(args);
+      const preparation = recipient.begin(args);
+      if (preparation !== undefined) await this.waitBeforeFirstAttempt(preparation);
       const survey = this.servers.survey?.refresh();
       if (survey !== undefined) await this.waitForSurvey(survey);
       for (;;) {
@@ -261,11 +262,15 @@ export class Delivery implements TimeoutExtender {
    * Waits for the first measurement of the servers' latencies, so that the call can start at the nearest server. Half
    * of the timeout is kept for the call itself.
    */
-  private async waitForSurvey(survey: Promise<void>): Promise<void> {
-    const { world } = this.servers;
-    await new Deadline(world, this.remainingMs() / 2, this.limits.signal).race(survey);
+  private waitForSurvey(survey: Promise<void>): Promise<void> {
+    const deadline = new Deadline(this.servers.world, this.remainingMs() / 2, this.limits.signal);
+    return this.waitBeforeFirstAttempt(deadline.race(survey));
+  }
+
+  private async waitBeforeFirstAttempt(wait: Promise<void>): Promise<void> {
+    await wait;
     this.endpoint = this.servers.preferred;
-    this.attemptStartedMs = world.nowMs();
+    this.attemptStartedMs = this.servers.world.nowMs();
   }
 
   /** Resolves to false if the call leaves the queue without being admitted. */
@@ -483,6 +488,7 @@ export class Delivery implements TimeoutExtender {
   /** Throws if the caller has cancelled the call or closed the client. */
   private throwIfCancelled(error: RpcCancelledError, isCalled: boolean): void {
     const uncertain = this.limits.isWrite && (this.mayBeApplied || (isCalled && error.sent));
+    this.wasMayBeApplied = uncertain;
     if (error.code === "CALL_ABORTED") {
       if (uncertain) this.servers.bindTo(this.attemptCluster);
       this.leaveStalledServer();

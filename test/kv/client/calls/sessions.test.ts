@@ -124,15 +124,22 @@ test("the session of a write that was given up goes on with a higher sequence, w
   kv.close();
 });
 
-test("a session whose first write was given up is not used again: that write could still open it", async () => {
+test("a session whose first write was given up is used again only once that write is barred", async () => {
   const { cluster, kv } = clusterWithClient(1);
   cluster.servers[0]!.standingFault = { kind: "silence", isApplied: false };
   await failureOfClass(KvUncertainError, kv.put("k", "lost", { timeoutMs: 60 }));
   cluster.servers[0]!.standingFault = undefined;
-  assert.is((await kv.put("k", "v")).revision, 1);
-  const { writes } = cluster.servers[0]!;
-  assert.equal([...new Set(writes.map(({ sequence }) => sequence))], [1]);
+  const { writes, calls } = cluster.servers[0]!;
+  const abandoned = writes[0]!;
+  assert.is((await kv.put("other", "v")).revision, 1);
+  assert.is.not(writes.at(-1)!.session, abandoned.session);
+  assert.not.ok(calls.includes("KV_TXN"));
+  await kv.put("k", "v");
+  assert.equal(calls.slice(-2), ["KV_TXN", "KV_PUT"]);
+  assert.equal(writes.at(-2), abandoned);
+  await Promise.all([kv.put("k", "v"), kv.put("other", "v")]);
   assert.is(new Set(writes.map(({ session }) => session)).size, 2);
+  assert.is(calls.filter((name) => name === "KV_TXN").length, 1);
   kv.close();
 });
 

@@ -14,7 +14,7 @@ from support import ADDRESS, LONG, eventually
 
 import sundial
 from sundial import Span
-from sundial._core import delivery, direct, stand_in
+from sundial._core import barring, delivery, direct, stand_in
 from sundial._core.connection import Connection
 from sundial._core.loan import Loan, Request
 
@@ -109,7 +109,19 @@ class Borrowing(unittest.TestCase):
                 break
         self.assertGreater(step, 0)
 
-    @mock.patch.object(stand_in, "PATIENCE", 0)
+    def test_an_interrupted_put_is_barred_before_the_next_put_of_its_key(self) -> None:
+        requests = []
+
+        def interrupt(request: Request, _patience: float) -> None:
+            requests.append(bytes(request.args))
+            raise KeyboardInterrupt
+
+        with mock.patch.object(self.loan, "exchange", interrupt), self.assertRaises(KeyboardInterrupt):
+            self.kv.put("interrupted", "old")
+        with mock.patch.object(barring, "bar", wraps=barring.bar) as bar:
+            self.kv.put("interrupted", "new")
+        self.assertEqual(bar.call_args.args[1], {requests[0][:8]})
+
     def test_a_signal_handler_can_write_the_key_of_the_put_that_it_has_interrupted(self) -> None:
         exchange = self.loan.exchange
 
@@ -119,4 +131,4 @@ class Borrowing(unittest.TestCase):
 
         with mock.patch.object(self.loan, "exchange", exchange_after_handler):
             self.kv.put("handled", "interrupted")
-        self.assertEqual([version.value for version in self.kv.history("handled")], [b"by the handler", b"interrupted"])
+        self.assertEqual([version.value for version in self.kv.history("handled")], [b"interrupted", b"by the handler"])

@@ -1,56 +1,11 @@
 import * as assert from "uvu/assert";
 import type { KvClient } from "../../../../src/kv/index.ts";
-import { eventually } from "../../../support/eventually.ts";
-import { TcpProxy } from "../../../support/tcp-proxy.ts";
-import { addressesOf, LONG, repeatUntil, type Scenarios, timesSent } from "./stage.ts";
+import type { Scenarios } from "./stage.ts";
 
 const guestAt = async (kv: KvClient, key: string): Promise<unknown> =>
   JSON.parse(String((await kv.get(key))?.value));
 
 export const VALUE_SCENARIOS: Scenarios = {
-  async "10.2: writes of one key keep their order when the client changes its server"({
-    drive,
-    proxy,
-    port,
-  }) {
-    const second = await TcpProxy.listen(port);
-    try {
-      const client = drive({}, addressesOf(proxy.port, second.port));
-      await client.says("report-calls → -", "put in-order 0 → #");
-      proxy.redirect(undefined);
-      second.redirect(undefined);
-      const connections = second.connections;
-      await client.says("start put in-order 1 → -");
-      await eventually("the first put is retried", () => second.connections > connections || undefined);
-      const later = ["put in-order 2", "delete in-order", `expiring in-order ${LONG}`, "put in-order 3"];
-      for (const [at, command] of later.entries()) {
-        await client.says(`start ${command} → -`);
-        await repeatUntil(client, "waits-begun", new RegExp(`^${at + 1}$`));
-      }
-      second.redirect(port);
-      await client.says("result → #", "history in-order → put,3 put, delete, put,2 put,1 put,0");
-    } finally {
-      await second.close();
-    }
-  },
-
-  async "10.2: a write waits only for the puts and deletes of its own key"({ drive, proxy, kv }) {
-    const client = drive();
-    const isStored = (key: string, value: string): Promise<true> =>
-      eventually(`${key} is ${value}`, async () => String((await kv.get(key))?.value) === value || undefined);
-    await client.says("put held 0 → #");
-    await proxy.holdReplies(async () => {
-      await client.says("start put held 10 → -");
-      await isStored("held", "10");
-      await client.says("within 200 put held never-sent → error UNAVAILABLE", "start add held → -");
-      await isStored("held", "11");
-      await client.says("start put beside 1 → -");
-      await isStored("beside", "1");
-    });
-    await client.says("put held 20 → #", "get held → 20");
-    assert.is(timesSent(proxy, "never-sent"), 0);
-  },
-
   async "11.3: text that cannot be represented is rejected in both directions"({ drive, kv }) {
     const latin1 = Buffer.from('{"visits":1,"name":"Müller"}', "latin1");
     await kv.put("latin1", latin1);
