@@ -16,7 +16,7 @@
  * The procedures are listed below in the order of this file, and are numbered at its end. A server returns
  * PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading.md).
  *
- *     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
+ *     Pairs              KV_PUT, KV_PUT_SERIES (several values of one key), KV_DELETE, KV_GET, KV_RANGE
  *     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key),
  *                        KV_LIST_DATA (KV_LIST without lock entries)
  *     Transactions       KV_TXN
@@ -151,6 +151,24 @@ default:
 struct kv_put_res {
     kv_header header;
     kv_put_result result;
+};
+
+/*
+ * KV_PUT_SERIES puts several values of one key, in order and without a condition. Each put has its own revision, and no
+ * other write comes between them. The result is that of the first put: add 1 to its revision and key_version for each
+ * further one. If the call is refused, nothing is written.
+ *
+ * The values, each counted together with the key, may have KV_VALUE_MAX bytes in all. A gateway, and a cluster below
+ * feature level 17, return PROC_UNAVAIL.
+ */
+const KV_SERIES_MAX = 1000;         /* values in one call; at least one is required */
+
+struct kv_put_series_args {
+    kv_session session;
+    unsigned hyper sequence;
+    kv_key key;
+    kv_lease lease;                 /* as in kv_op: the lease to attach the key to, or zeros for no lease */
+    kv_value values<KV_SERIES_MAX>;
 };
 
 struct kv_delete_args {
@@ -1757,5 +1775,6 @@ program KV_PROGRAM {
         kv_lock_holders_res KV_LOCK_HOLDERS(kv_lock_holders_args) = 48;
         kv_lease_keys_res KV_LEASE_KEYS(kv_lease_keys_args) = 49;
         kv_change_members_res KV_CHANGE_MEMBERS_SINCE(kv_change_members_since_args) = 50;
+        kv_put_res KV_PUT_SERIES(kv_put_series_args) = 51;
     } = 1;
 } = 0x20004B56;

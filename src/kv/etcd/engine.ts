@@ -23,6 +23,7 @@ import { UNKNOWN_ACCESS } from "../protocol/model/first-rules.ts";
 import { type ArgsOf, PROCEDURES } from "../protocol/procedures.ts";
 import { refusal } from "../protocol/refusal.ts";
 import type { Gauges } from "../protocol/resources.ts";
+import { refuseSeries } from "../protocol/series-refusal.ts";
 import { etcdAccessAnswers } from "./access.ts";
 import { type EtcdAnswers, gatewayHeader, type RefusableName } from "./answer.ts";
 import { CallMemory } from "./call-memory.ts";
@@ -132,6 +133,8 @@ export class EtcdEngine implements KnownRights {
       ...clusterAnswers(parts),
       ...logAnswers(parts, limits),
       ...LEFT_TO_ETCD,
+      // One etcd transaction can change a key only once.
+      putSeries: refuseSeries,
       createSecret: async () => refusal(KvStatus.KV_INVALID, "a gateway creates its secret itself"),
       watch: (args, call, context) => watchers.watch(args, call, context),
     };

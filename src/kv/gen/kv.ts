@@ -19,7 +19,7 @@
  * The procedures are listed below in the order of this file, and are numbered at its end. A server returns
  * PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading.md).
  *
- *     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
+ *     Pairs              KV_PUT, KV_PUT_SERIES (several values of one key), KV_DELETE, KV_GET, KV_RANGE
  *     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of
  *     a key),
  *                        KV_LIST_DATA (KV_LIST without lock entries)
@@ -448,6 +448,51 @@ export const kvPutResCodec: Codec<KvPutRes> = {
   },
   decode(reader) {
     return { header: kvHeaderCodec.decode(reader), result: kvPutResultCodec.decode(reader) };
+  },
+};
+
+/**
+ * KV_PUT_SERIES puts several values of one key, in order and without a condition. Each put has its own
+ * revision, and no
+ * other write comes between them. The result is that of the first put: add 1 to its revision and key_version
+ * for each
+ * further one. If the call is refused, nothing is written.
+ *
+ * The values, each counted together with the key, may have KV_VALUE_MAX bytes in all. A gateway, and a
+ * cluster below
+ * feature level 17, return PROC_UNAVAIL.
+ *
+ * values in one call; at least one is required
+ */
+export const KV_SERIES_MAX = 1000;
+
+/** struct kv_put_series_args */
+export interface KvPutSeriesArgs {
+  readonly session: KvSession;
+  readonly sequence: number;
+  readonly key: KvKey;
+  /** as in kv_op: the lease to attach the key to, or zeros for no lease */
+  readonly lease: KvLease;
+  readonly values: readonly KvValue[];
+}
+export const kvPutSeriesArgsCodec: Codec<KvPutSeriesArgs> = {
+  encode(writer, value) {
+    writer.fixedOpaque(value.session, KV_SESSION_SIZE, "kv_put_series_args.session");
+    writer.uhyperNumber(value.sequence, "kv_put_series_args.sequence");
+    writer.varOpaque(value.key, KV_KEY_MAX, "kv_put_series_args.key");
+    writer.fixedOpaque(value.lease, 8, "kv_put_series_args.lease");
+    writer.arrayLength(value.values, KV_SERIES_MAX, "kv_put_series_args.values");
+    for (const item of value.values) writer.varOpaque(item, KV_VALUE_MAX, "kv_put_series_args.values");
+  },
+  decode(reader) {
+    const session = reader.fixedOpaque(KV_SESSION_SIZE, "kv_put_series_args.session");
+    const sequence = reader.uhyperNumber("kv_put_series_args.sequence");
+    const key = reader.varOpaque(KV_KEY_MAX, "kv_put_series_args.key");
+    const lease = reader.fixedOpaque(8, "kv_put_series_args.lease");
+    const values: KvValue[] = [];
+    for (let left = reader.arrayLength(KV_SERIES_MAX, 4, "kv_put_series_args.values"); left > 0; left--)
+      values.push(reader.varOpaque(KV_VALUE_MAX, "kv_put_series_args.values"));
+    return { session, sequence, key, lease, values };
   },
 };
 
@@ -5660,6 +5705,15 @@ export const KV_CHANGE_MEMBERS_SINCE: Procedure<KvChangeMembersSinceArgs, KvChan
   result: kvChangeMembersResCodec,
 };
 
+export const KV_PUT_SERIES: Procedure<KvPutSeriesArgs, KvPutRes> = {
+  name: "KV_PUT_SERIES",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 51,
+  args: kvPutSeriesArgsCodec,
+  result: kvPutResCodec,
+};
+
 /** Calls version KV_V1 of KV_PROGRAM. */
 export class KvV1Client {
   readonly #caller: RpcCaller;
@@ -5851,6 +5905,10 @@ export class KvV1Client {
   changeMembersSince(args: KvChangeMembersSinceArgs, options?: CallOptions): Promise<KvChangeMembersRes> {
     return this.#caller.call(KV_CHANGE_MEMBERS_SINCE, args, options);
   }
+
+  putSeries(args: KvPutSeriesArgs, options?: CallOptions): Promise<KvPutRes> {
+    return this.#caller.call(KV_PUT_SERIES, args, options);
+  }
 }
 
 /** What a server of version KV_V1 of KV_PROGRAM answers. */
@@ -5925,6 +5983,7 @@ export interface KvV1Handlers {
     args: KvChangeMembersSinceArgs,
     context: CallContext,
   ): KvChangeMembersRes | Promise<KvChangeMembersRes>;
+  putSeries(args: KvPutSeriesArgs, context: CallContext): KvPutRes | Promise<KvPutRes>;
 }
 
 /**
@@ -5992,6 +6051,7 @@ export function kvV1Service(handlers: Partial<KvV1Handlers>): RpcService {
       dispatch(KV_CHANGE_MEMBERS_SINCE, "changeMembersSince", (args, context) =>
         handlers.changeMembersSince!(args, context),
       ),
+      dispatch(KV_PUT_SERIES, "putSeries", (args, context) => handlers.putSeries!(args, context)),
     ]),
   };
 }

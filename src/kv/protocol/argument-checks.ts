@@ -14,6 +14,7 @@ import {
   KV_QUOTA_BYTES,
   KV_SESSION_MIN_MS,
   KV_TIME_AND_AUTHOR,
+  KV_VALUE_MAX,
   KV_WATCH_NO_DELETES,
   KV_WATCH_NO_LOCKS,
   KV_WATCH_NO_PUTS,
@@ -25,6 +26,7 @@ import {
   type KvEntriesArgs,
   type KvLogArgs,
   type KvPutArgs,
+  type KvPutSeriesArgs,
   KvStatus,
   type KvWatchArgs,
 } from "../gen/kv.ts";
@@ -37,10 +39,25 @@ import { isUriUsers, URI_USERS } from "./uri-users.ts";
 export const emptyKey = ({ key }: { readonly key: Uint8Array }): Problem | undefined =>
   key.length === 0 ? refusal(KvStatus.KV_INVALID, "a key must not be empty") : undefined;
 
-export function unfitPair(args: KvPutArgs, { valueBytes }: KvLimits): Problem | undefined {
+export function unfitPair(
+  args: Pick<KvPutArgs, "key" | "value">,
+  { valueBytes }: KvLimits,
+): Problem | undefined {
   const { length } = args.value;
   if (length <= valueBytes || args.key.length === 0) return emptyKey(args);
   return refusal(KvStatus.KV_TOO_LARGE, `the value has ${length} bytes; the limit is ${valueBytes}`);
+}
+
+export function unfitSeries({ key, values }: KvPutSeriesArgs, limits: KvLimits): Problem | undefined {
+  if (values.length === 0) return refusal(KvStatus.KV_INVALID, "a series must have at least one value");
+  let bytes = 0;
+  for (const value of values) {
+    const problem = unfitPair({ key, value }, limits);
+    if (problem !== undefined) return problem;
+    bytes += key.length + value.length;
+  }
+  if (bytes <= KV_VALUE_MAX) return undefined;
+  return refusal(KvStatus.KV_TOO_LARGE, `the series has ${bytes} bytes; the limit is ${KV_VALUE_MAX}`);
 }
 
 /** All settings, in display order. */

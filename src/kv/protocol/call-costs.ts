@@ -6,6 +6,7 @@ import {
   type KvLeaseRevokeArgs,
   type KvOp,
   KvOpKind,
+  type KvPutSeriesArgs,
   type KvStampsArgs,
   type KvTxnArgs,
   type KvWatchArgs,
@@ -49,6 +50,8 @@ export const lockHolders = (): number => KV_LOCK_LIMIT_MAX * POSITION_BYTES;
 export const lockWait = (): number => POLL_BYTES + WATCHED_RANGE_BYTES;
 export const renewal = ({ leases }: KvLeaseRenewArgs): number => leases.length * POSITION_BYTES;
 export const stamps = ({ keys }: KvStampsArgs): number => keys.length * POSITION_BYTES;
+export const series = ({ key, values }: KvPutSeriesArgs): number =>
+  values.length * (POSITION_BYTES + key.length);
 export const revocation = ({ leases }: KvLeaseRevokeArgs): number => leases.length * ITEM_BYTES;
 
 const keysUpTo = (limit: number): number => (limit > 0 ? Math.min(limit, ASSUMED_KEYS) : ASSUMED_KEYS);

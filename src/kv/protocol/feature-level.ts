@@ -20,7 +20,7 @@
  *    15   a lock can have several holders (KV_LOCK_WITH_LIMIT)
  *    16   the entries of a lock can have different limits (`native/state/locks.ts`)
  *    17   a lock's queue consists of lock entries only (`native/state/lock-queue.ts`); a lease records who granted it
- *         (`model/lease-rights.ts`)
+ *         (`model/lease-rights.ts`); one entry can put several values of a key (KV_PUT_SERIES)
  *
  * The constants below mark where the meaning of stored data changes, so the code that tests them must stay. ADR 14 says
  * what a further level needs.
@@ -41,5 +41,6 @@ export const URI_USERS_LEVEL = 14;
 export const MIXED_LIMITS_LEVEL = 16;
 export const OWN_QUEUE_LEVEL = 17;
 export const GRANTORS_LEVEL = 17;
+export const SERIES_LEVEL = 17;
 /** From this level on, every member serves KV_CHANGE_MEMBERS_SINCE. */
 export const GUARDED_CHANGES_LEVEL = 17;

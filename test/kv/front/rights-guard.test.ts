@@ -43,6 +43,7 @@ const op = { kind: KvOpKind.KV_OP_GET, key: KEY, end: NO_KEY, value: NO_KEY, num
 const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   null: undefined,
   put: { ...SESSION, key: KEY, value: NO_KEY, condition: ALWAYS },
+  putSeries: { ...SESSION, key: KEY, lease: LEASE, values: [NO_KEY] },
   get: { key: KEY, revision: 0, consistency },
   delete: { ...SESSION, key: KEY, condition: ALWAYS },
   range: { ...EVERYTHING, limit: 0, revision: 0, consistency },
@@ -215,6 +216,7 @@ test("a right to some keys is one to these alone: in transactions, watches, list
   });
   const check = { field: KvField.KV_VALUE, relation: 0, key: KEY, end: NO_KEY, value: NO_KEY, number: 0 };
   await is(true, "put", { ...CALLS.put, key });
+  await is(true, "putSeries", { ...CALLS.putSeries, key });
   await is(true, "range", { ...CALLS.range, ...own });
   await is(false, "range", { ...CALLS.range, ...open });
   await is(true, "list", { ...CALLS.list, span: own });

@@ -440,7 +440,11 @@ export class SimulatedHost {
         this.network.handlerErrors.push(error);
         this.onHandlerError(error);
       }
-      throw refusal(AcceptStat.SYSTEM_ERR, procedure.name);
+      const isUnavailable =
+        error instanceof CallRefusal &&
+        "acceptStat" in error.refusedWith &&
+        error.refusedWith.acceptStat === AcceptStat.PROC_UNAVAIL;
+      throw refusal(isUnavailable ? AcceptStat.PROC_UNAVAIL : AcceptStat.SYSTEM_ERR, procedure.name);
     }
   }
 }

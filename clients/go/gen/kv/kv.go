@@ -17,7 +17,7 @@
 // The procedures are listed below in the order of this file, and are numbered at its end. A server returns
 // PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading.md).
 //
-//     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
+//     Pairs              KV_PUT, KV_PUT_SERIES (several values of one key), KV_DELETE, KV_GET, KV_RANGE
 //     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key),
 //                        KV_LIST_DATA (KV_LIST without lock entries)
 //     Transactions       KV_TXN
@@ -455,6 +455,42 @@ func ReadKvPutRes(r *xdr.Reader) (v KvPutRes) {
 func WriteKvPutRes(w *xdr.Writer, v KvPutRes) {
 	WriteKvHeader(w, v.Header)
 	WriteKvPutResult(w, v.Result)
+}
+
+// KV_PUT_SERIES puts several values of one key, in order and without a condition. Each put has its own revision, and no
+// other write comes between them. The result is that of the first put: add 1 to its revision and key_version for each
+// further one. If the call is refused, nothing is written.
+//
+// The values, each counted together with the key, may have KV_VALUE_MAX bytes in all. A gateway, and a cluster below
+// feature level 17, return PROC_UNAVAIL.
+//
+// values in one call; at least one is required
+const KV_SERIES_MAX = 1000
+
+type KvPutSeriesArgs struct {
+	Session  KvSession
+	Sequence uint64
+	Key      KvKey
+	// as in kv_op: the lease to attach the key to, or zeros for no lease
+	Lease  KvLease
+	Values []KvValue
+}
+
+func ReadKvPutSeriesArgs(r *xdr.Reader) (v KvPutSeriesArgs) {
+	v.Session = ReadKvSession(r)
+	v.Sequence = r.Uint64()
+	v.Key = ReadKvKey(r)
+	v.Lease = ReadKvLease(r)
+	v.Values = xdr.ReadArray(r, KV_SERIES_MAX, 4, ReadKvValue, "kv_put_series_args.values")
+	return v
+}
+
+func WriteKvPutSeriesArgs(w *xdr.Writer, v KvPutSeriesArgs) {
+	WriteKvSession(w, v.Session)
+	w.Uint64(v.Sequence)
+	WriteKvKey(w, v.Key)
+	WriteKvLease(w, v.Lease)
+	xdr.WriteArray(w, v.Values, KV_SERIES_MAX, WriteKvValue, "kv_put_series_args.values")
 }
 
 type KvDeleteArgs struct {
@@ -5369,4 +5405,10 @@ func (c KvV1Client) ChangeMembersSince(ctx context.Context, args KvChangeMembers
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 50, func(w *xdr.Writer) {
 		WriteKvChangeMembersSinceArgs(w, args)
 	}, ReadKvChangeMembersRes)
+}
+
+func (c KvV1Client) PutSeries(ctx context.Context, args KvPutSeriesArgs) (KvPutRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 51, func(w *xdr.Writer) {
+		WriteKvPutSeriesArgs(w, args)
+	}, ReadKvPutRes)
 }

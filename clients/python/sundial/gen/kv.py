@@ -16,7 +16,7 @@ created it and the one that last changed it, and the store can be read as it was
 The procedures are listed below in the order of this file, and are numbered at its end. A server returns
 PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading.md).
 
-    Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
+    Pairs              KV_PUT, KV_PUT_SERIES (several values of one key), KV_DELETE, KV_GET, KV_RANGE
     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key),
                        KV_LIST_DATA (KV_LIST without lock entries)
     Transactions       KV_TXN
@@ -429,6 +429,46 @@ def read_kv_put_res(r: xdr.Reader) -> KvPutRes:
 def write_kv_put_res(w: xdr.Writer, v: KvPutRes) -> None:
     write_kv_header(w, v.header)
     write_kv_put_result(w, v.result)
+
+
+# KV_PUT_SERIES puts several values of one key, in order and without a condition. Each put has its own revision, and no
+# other write comes between them. The result is that of the first put: add 1 to its revision and key_version for each
+# further one. If the call is refused, nothing is written.
+#
+# The values, each counted together with the key, may have KV_VALUE_MAX bytes in all. A gateway, and a cluster below
+# feature level 17, return PROC_UNAVAIL.
+#
+# values in one call; at least one is required
+KV_SERIES_MAX: Final = 1000
+
+
+@dataclass(slots=True)
+class KvPutSeriesArgs:
+    session: KvSession
+    sequence: int
+    key: KvKey
+    # as in kv_op: the lease to attach the key to, or zeros for no lease
+    lease: KvLease
+    values: list[KvValue]
+
+
+def read_kv_put_series_args(r: xdr.Reader) -> KvPutSeriesArgs:
+    return KvPutSeriesArgs(
+        r.fixed_opaque(KV_SESSION_SIZE, "kv_put_series_args.session"),
+        r.uint64(),
+        r.opaque(KV_KEY_MAX, "kv_put_series_args.key"),
+        r.fixed_opaque(8, "kv_put_series_args.lease"),
+        [r.opaque(KV_VALUE_MAX, "kv_put_series_args.values") for _ in range(r.count(KV_SERIES_MAX, 4, "kv_put_series_args.values"))],
+    )
+
+
+def write_kv_put_series_args(w: xdr.Writer, v: KvPutSeriesArgs) -> None:
+    w.fixed_opaque(v.session, KV_SESSION_SIZE, "kv_put_series_args.session")
+    w.uint64(v.sequence, "kv_put_series_args.sequence")
+    w.opaque(v.key, KV_KEY_MAX, "kv_put_series_args.key")
+    w.fixed_opaque(v.lease, 8, "kv_put_series_args.lease")
+    for _item_values in w.array(v.values, KV_SERIES_MAX, "kv_put_series_args.values"):
+        w.opaque(_item_values, KV_VALUE_MAX, "kv_put_series_args.values")
 
 
 @dataclass(slots=True)
@@ -5063,3 +5103,8 @@ class KvV1Client:
         w = xdr.Writer()
         write_kv_change_members_since_args(w, args)
         return self._rpc.call(KV_PROGRAM, KV_V1, 50, w, read_kv_change_members_res, timeout)
+
+    def put_series(self, args: KvPutSeriesArgs, timeout: float | None = None) -> KvPutRes:
+        w = xdr.Writer()
+        write_kv_put_series_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 51, w, read_kv_put_res, timeout)

@@ -94,6 +94,11 @@ export const EFFECT_FIELDS: {
   readonly [N in WriteName]: ((args: ArgsOf<N>, ok: OkOf<N>, header: KvHeader) => EffectFields) | null;
 } = {
   put: ({ key }) => ({ changes: [changeOf("put", key)] }),
+  putSeries: ({ key, values }, { revision }) => ({
+    revision: revision + values.length - 1,
+    puts: values.length,
+    changes: [changeOf("put", key)],
+  }),
   delete: ({ key }) => ({ changes: [changeOf("delete", key)] }),
   lock: lockFields,
   lockWithLimit: lockFields,

@@ -6,7 +6,9 @@
 
 import { reportAnswers } from "../../front/reports.ts";
 import { KvStatus } from "../../gen/kv.ts";
+import { SERIES_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
+import { refuseSeries } from "../../protocol/series-refusal.ts";
 import { accessAnswers } from "./access.ts";
 import { answerHeader } from "./answer-header.ts";
 import type { HandlerContext } from "./context.ts";
@@ -68,9 +70,15 @@ export function kvHandlers(parts: HandlerContext): KvHandlers {
     health,
     limitedQueues: new LimitedQueues({ ...parts, watcherSlots: parts.port.watcherSlots }),
   };
+  const guarded = withLeaseGuard(handlers, parts);
   return {
     ...handlers,
-    ...withLeaseGuard(handlers, parts),
+    ...guarded,
+    // A server that forwards the call has seen the level, which a new leader may not have applied yet.
+    putSeries: (args, context) =>
+      machine.featureLevel >= SERIES_LEVEL || context.rightsVersion !== undefined
+        ? guarded.putSeries(args, context)
+        : refuseSeries(),
     lockWait: waitForTurn({ lockWait: handlers.lockWait, watch: watchOnce }, turnParts),
   };
 }

@@ -13,7 +13,7 @@ import type { HandlerContext } from "./context.ts";
 import { readerOf } from "./late-reads.ts";
 import { whyBehind } from "./routes.ts";
 
-type GuardedName = "txn" | "leaseRevoke";
+type GuardedName = "txn" | "putSeries" | "leaseRevoke";
 
 /**
  * Wraps the handlers that use leases. The server that the client has called decides, because only that server knows the
@@ -56,6 +56,7 @@ export function withLeaseGuard(handlers: KvHandlers, parts: HandlerContext): Pic
   };
   return {
     txn: guarded("txn", leasesAttachedBy),
+    putSeries: guarded("putSeries", ({ lease }) => (lease.some(Boolean) ? [lease] : [])),
     leaseRevoke: guarded("leaseRevoke", ({ leases, onlyLate }) => (onlyLate ? [] : leases)),
   };
 }

@@ -14,6 +14,7 @@ import { StoreNow } from "./store-views.ts";
 /**
  * Returns whether a full store should accept a write because it may help to free space. That applies to a small lock
  * request, since a cleanup job may run under a lock, and to a write that currently removes more bytes than it adds.
+ * A series never does, but a client sends the puts of a refused series one by one.
  * @throws RecordsNeeded
  */
 export function isWayOut(state: LeasedState, name: WriteName, args: ArgsOf<WriteName>): boolean {

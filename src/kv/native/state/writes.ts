@@ -28,6 +28,7 @@ import { grantLease, keysOfLeases, renewLeases, revokeLeases } from "./lease-wri
 import type { LeasedState } from "./leases.ts";
 import { keepPlace, rememberedPlace, retriedLockResult, takePlace } from "./locks.ts";
 import { decidingRecordCount } from "./needed-values.ts";
+import { decideSeries } from "./put-series.ts";
 import {
   decideTransaction,
   isSameCall,
@@ -121,6 +122,7 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
     },
     remembered: changeOfPair,
   },
+  putSeries: { decide: decideSeries, remembered: changeOfPair },
   delete: {
     decide: ({ store }, { key, condition }) => {
       const place = store.locate(key);

@@ -343,7 +343,7 @@ export class CallDrawer {
   private lease(): Buffer {
     const { dice } = this;
     const existing = this.state().leases.keysArray();
-    const isOfPut = this.procedure === "txn";
+    const isOfPut = this.procedure === "txn" || this.procedure === "putSeries";
     if (isOfPut && !this.amount("leased", [false, true])) return Buffer.alloc(8);
     const granted = isOfPut ? existing.filter((name) => name.startsWith("l")) : existing;
     if (granted.length > 0 && (isOfPut ? !dice.oneIn(20) : dice.oneIn(2)))

@@ -7,6 +7,7 @@ import {
   KV_SESSION_MIN_MS,
   type KvCondition,
   type KvLockResult,
+  KvOpKind,
   type KvRight,
   KvStatus,
   kvAccessOkCodec,
@@ -117,6 +118,15 @@ export class Model {
   /** A write that is added to the program does not compile without its meaning here. */
   private readonly writes: { readonly [N in WriteName]: (args: ArgsOf<N>) => WriteResult } = {
     put: ({ key, value, condition }) => this.changePair(text(key), value, condition),
+    putSeries: ({ key, lease, values }) => {
+      const { modRevision = 0, keyVersion = 0 } = this.state.pairs.get(text(key)) ?? {};
+      const ok = { revision: this.state.revision + 1, prevRevision: modRevision, keyVersion: keyVersion + 1 };
+      for (const value of values) {
+        const ops = [{ kind: KvOpKind.KV_OP_PUT, key, end: bytes(""), value, number: 0, lease }];
+        this.writes.txn({ session: new Uint8Array(8), sequence: 0, branches: [{ checks: [], ops }] });
+      }
+      return { status: KV_OK, ok };
+    },
     delete: ({ key, condition }) => this.changePair(text(key), null, condition),
     txn: (args) => {
       const { result, wishes } = transact(this.state, args, (number) => this.upTo(number).revision);

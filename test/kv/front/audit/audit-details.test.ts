@@ -69,6 +69,12 @@ test("a lock request names its entry, with or without a limit", async () => {
   }
 });
 
+test("a series names its key, its last revision and the number of its puts", async () => {
+  const args = { key: Buffer.from("k"), values: [Buffer.from("a"), Buffer.from("b")] };
+  const { changes, revision, puts } = await lineOf("putSeries", args, { revision: 7 });
+  assert.equal([changes, revision, puts], [[{ kind: "put", key: "k" }], 8, 2]);
+});
+
 test("an uncertain write has unknown changes, unless its procedure never changes keys", async () => {
   assert.is((await lineOf("lockWithLimit", {}, {}, KvStatus.KV_UNCERTAIN)).changes, null);
   assert.is((await lineOf("lockWait", {}, {}, KvStatus.KV_UNCERTAIN)).changes, undefined);

@@ -22,7 +22,7 @@ const DENIED = "denied";
 const TTL_MS = 600_000;
 const SEGMENT_BYTES = 1 << 12;
 
-type Name = "changeAccess" | "leaseGrant" | "leaseRevoke" | "txn";
+type Name = "changeAccess" | "leaseGrant" | "leaseRevoke" | "txn" | "putSeries";
 type Outcome = KvStatus | typeof DENIED;
 
 async function callerOf(user: string): Promise<KvContext> {
@@ -126,6 +126,9 @@ test("a follower forwards who grants a lease, and denies another user at any ser
   for (const server of cluster.servers) {
     assert.is(await bench.revoke(BOB, lease, server), DENIED);
     assert.is(await bench.attach(BOB, lease, "bob/key", server), DENIED);
+    const series = { ...firstTurn(), key: B("bob/key"), lease: B(lease), values: [B("a"), B("b")] };
+    assert.is(await bench.call(BOB, "putSeries", series, server), DENIED);
+    assert.is(await bench.call(ANN, "putSeries", { ...series, key: B("ann/key") }, server), KV_OK);
     assert.is(await bench.grant(BOB, lease, TTL_MS - 1, server), KV_INVALID);
     assert.is(await bench.grant(BOB, lease, TTL_MS, server), KV_OK);
   }

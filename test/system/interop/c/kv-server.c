@@ -585,6 +585,13 @@ WITHOUT_LEASES(whoami)
 typedef kv_access_args kv_identity_args;
 WITHOUT_LEASES(identity)
 
+kv_put_res *kv_put_series_1_svc(kv_put_series_args *args, struct svc_req *request)
+{
+    (void)args;
+    svcerr_noproc(request->rq_xprt);
+    return NULL;
+}
+
 kv_lock_res *kv_lock_with_limit_1_svc(kv_lock_with_limit_args *args, struct svc_req *request)
 {
     (void)args;
