@@ -58,6 +58,12 @@ export const CALLS_IN_FLIGHT_MAX = 1_000;
  * of any size can be sent.
  */
 export const BYTES_IN_FLIGHT_MAX: number = 8 << 20;
+/** The memory for all writes that wait behind earlier writes of their keys. Further ones fail at once. */
+export const WAITING_WRITES_BYTES_MAX: number = 256 << 20;
+/** What such a write counts beside its key and value. */
+export const WAITING_WRITE_BYTES = 2_048;
+/** After a server has lacked KV_PUT_SERIES, a client tries again after this time, because the cluster may be upgraded. */
+export const SERIES_RETRY_MS = 60_000;
 /** The share of its timeout that a call may spend queued. A write sent any later would probably end as uncertain. */
 export const QUEUE_SHARE = 0.9;
 /** A call overtakes a late call only if it has this multiple of the time that it needs, because response times vary. */

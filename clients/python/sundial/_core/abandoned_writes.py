@@ -79,4 +79,4 @@ def written_keys(args: object) -> list[bytes]:
     if isinstance(args, kv.KvTxnArgs):
         writes = [op for branch in args.branches for op in branch.ops if op.kind not in _READS]
         return [ANY_KEY if op.kind == kv.KvOpKind.KV_OP_DELETE_SPAN else op.key for op in writes]
-    return [args.key] if isinstance(args, kv.KvPutArgs | kv.KvDeleteArgs) else []
+    return [args.key] if isinstance(args, kv.KvPutArgs | kv.KvPutSeriesArgs | kv.KvDeleteArgs) else []

@@ -1,7 +1,8 @@
 """The puts and deletes that wait for an earlier write of their key (rule 10.2)."""
 
+import math
 import time
-from collections import deque
+from collections import OrderedDict
 
 # A write needs this multiple of the usual duration, because response times vary.
 _AMPLE_TIME_FACTOR = 1.5
@@ -10,19 +11,30 @@ _AMPLE_TIME_FACTOR = 1.5
 class KeyBacklog[W]:
     def __init__(self) -> None:
         #: In the order of the calls.
-        self.writes: deque[W] = deque()
+        self.writes: OrderedDict[W, None] = OrderedDict()
+        #: Whether the latest write of the key has got its result, and when one last did.
+        self.has_progress = False
+        self.progress_at = -math.inf
         self._durations = (0.0, 0.0)
         self._sent_at: float | None = None
 
-    def take_turn(self, time_left: float) -> bool:
-        """Notes that the previous write has ended, and returns whether the next has enough time to be sent.
+    @property
+    def ample_time(self) -> float:
+        """The time that a write with its own timeout must have left.
 
         Under overload, each write gets its turn just before its deadline, and would become uncertain. The shorter of
         two durations counts, because an outage delays only one write.
         """
+        return min(self._durations) * _AMPLE_TIME_FACTOR
+
+    def note_sent(self) -> None:
+        self._sent_at = time.monotonic()
+
+    def note_ended(self, has_result: bool) -> None:
         now = time.monotonic()
+        self.has_progress = has_result
+        if has_result:
+            self.progress_at = now
         if self._sent_at is not None:
             self._durations = (self._durations[1], now - self._sent_at)
-        has_time = time_left >= min(self._durations) * _AMPLE_TIME_FACTOR
-        self._sent_at = now if has_time else None
-        return has_time
+            self._sent_at = None

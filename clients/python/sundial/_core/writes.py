@@ -4,6 +4,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
+from typing import NamedTuple
 
 from .. import check, op
 from .._errors import ConflictError, DeniedError, Error, LimitError, UncertainError, conflict, refusal
@@ -16,6 +17,7 @@ from .procedures import NO_SESSION
 from .transactions import Branch, transact
 
 _ALWAYS = kv.KvCondition(kv.KvWhen.KV_ALWAYS)
+_NO_LEASE = bytes(8)
 _IMPOSSIBLE_REVISION = 2**53 - 1
 
 
@@ -25,6 +27,28 @@ async def put(operation: Operation, key: bytes, value: bytes, if_revision: int |
     if result.ok is None:
         raise refusal(result) if result.mod_revision is None else conflict(result.mod_revision)
     return result.ok.revision
+
+
+class Expiry(NamedTuple):
+    """When the key of an unconditional put expires. At most one field is set."""
+
+    lease: bytes | None
+    ttl: float | None
+
+
+async def put_series(operation: Operation, key: bytes, values: list[bytes], expiry: Expiry) -> int:
+    """Returns the revision of the first put. With a TTL, the puts share one new lease."""
+
+    async def send(lease: bytes) -> int:
+        args = kv.KvPutSeriesArgs(NO_SESSION, 0, key, lease, values)
+        result = (await call(operation, procedures.PUT_SERIES, args)).result
+        if result.ok is None:
+            raise refusal(result)
+        return result.ok.revision
+
+    if expiry.ttl is not None:
+        return await _with_own_lease(operation, expiry.ttl, send)
+    return await send(expiry.lease or _NO_LEASE)
 
 
 async def delete(operation: Operation, key: bytes, if_revision: int | None) -> bool:

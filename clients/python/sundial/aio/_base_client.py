@@ -10,7 +10,7 @@ from .._callbacks import require_plain_function
 from .._core import leases, reads, stamps, transactions, writes
 from .._core.call_hooks import OnCall, hooks_for
 from .._core.certificates import Certificates
-from .._core.cluster import Cluster, checked_timeout
+from .._core.cluster import Cluster, checked_timeout, ttl_milliseconds
 from .._core.engine import Engine, Operation, Write
 from .._core.environment import target_of
 from .._core.holders import Holders
@@ -26,7 +26,7 @@ from .._core.source import Flattened
 from .._core.stamps import KeyAt, Stamp, keys_at
 from .._core.transactions import Branch
 from .._core.watch import Batch, Change, Watch
-from .._core.write_order import wait_for_turn
+from .._core.write_order import WaitingWrite, take_turn, wait_for_turn
 from .._errors import ClosedError
 from .._keys import EVERYTHING, Bytes, Span, includes_locks, key_bytes, key_list, to_bytes
 from .._lease_ids import LeaseLike, lease_id
@@ -129,8 +129,15 @@ class BaseClient:
         key = key_bytes(key)
         value = to_bytes(value)
         with self._operation(timeout, Write) as operation:
-            if self._orders_writes:
-                await wait_for_turn(operation, key)
+            if self._orders_writes and not take_turn(operation, key):
+                waiting = WaitingWrite(operation, timeout is not None, value)
+                if if_revision is None and not if_exists and not keep_lease:
+                    waiting.expiry = writes.Expiry(
+                        None if lease is None else lease_id(lease),
+                        None if ttl is None else ttl_milliseconds(ttl) / 1000,
+                    )
+                if (revision := await wait_for_turn(key, waiting)) is not None:
+                    return revision
             if ttl is not None:
                 return await writes.put_expiring(operation, op.put(key, value), ttl, if_revision, if_exists)
             if lease is not None or if_exists or keep_lease:
@@ -142,8 +149,8 @@ class BaseClient:
         """Deletes a key and returns whether it existed."""
         key = key_bytes(key)
         with self._operation(timeout, Write) as operation:
-            if self._orders_writes:
-                await wait_for_turn(operation, key)
+            if self._orders_writes and not take_turn(operation, key):
+                await wait_for_turn(key, WaitingWrite(operation, timeout is not None))
             return await writes.delete(operation, key, if_revision)
 
     async def txn(self, *branches: Branch, timeout: float | None = None) -> kv.KvTxnOk:

@@ -1,8 +1,8 @@
 /** Returns the total size of the keys, values and other buffers in a call's arguments. */
 export function payloadBytes(args: unknown): number {
   // Measure a single-key call directly, without walking through its arguments, because such calls are the most common.
-  const { key, value } = (args ?? {}) as { key?: Uint8Array; value?: Uint8Array };
-  return key === undefined ? nestedBytes(args) : key.length + (value?.length ?? 0);
+  const { key, value, values } = (args ?? {}) as { key?: Uint8Array; value?: Uint8Array; values?: unknown };
+  return key === undefined || values !== undefined ? nestedBytes(args) : key.length + (value?.length ?? 0);
 }
 
 function nestedBytes(args: unknown): number {

@@ -10,7 +10,7 @@ type Outcome = KvCallEnd["outcome"];
 const log = logFor("client:calls");
 
 /** The operation of a wait outside the call queue. */
-const WAIT = "wait";
+export const WAIT = "wait";
 
 const withoutPrefix = (name: string): string => name.replace(/^KV_/, "");
 

@@ -70,6 +70,7 @@ export class KvLock {
   private readonly core: ClientCore;
   private readonly alive: KeepAlive;
   private readonly ttlMs: number;
+  private readonly writesMark: number;
   private released: Promise<void> | undefined;
   /** True once an `await using` declaration has taken the lock. */
   private hasBlock = false;
@@ -93,6 +94,7 @@ export class KvLock {
   ) {
     this.core = core;
     this.ttlMs = ttlMs;
+    this.writesMark = core.writes.mark();
     this.lingersMs = Math.max(0, ttlMs - held.validMs);
     this.name = scope.relative(name);
     this.place = scope.relative(place);
@@ -250,7 +252,7 @@ export class KvLock {
     const { lifecycle, writes, timeoutMs } = this.core;
     const { isHeld } = this.alive;
     const waitMs = isHeld ? timeoutMs : CLEANUP_WAIT_MS;
-    const earlier = writes.earlier();
+    const earlier = writes.since(this.writesMark);
     if (earlier === undefined) return lifecycle.cleanUp(this.deleteEntry(), waitMs);
     const waited = reportWait(this.core.world, () => earlier);
     const leaving = lifecycle.cleanups.track(waited.then(() => this.deleteEntry()));
