@@ -4,6 +4,12 @@
  *
  * - `repeat CLIENTS CALLS OPERATION BYTES` lets so many clients make their calls. It adds clients as needed.
  * - `lock` takes a lock with the default TTL, and `held` checks that lock. Only the store's clients have these.
+ *
+ * For these operations of the store, the clients are tasks that share one client:
+ *
+ * - `hot-put` puts one key. Python does so with threads, and then with asyncio.
+ * - `shared-put` puts a key of the task's own.
+ * - `update` puts a record as a program's second version does, and updates it as the first, which lacks one field.
  */
 import { join } from "node:path";
 import { bundleForBuild } from "../../test/support/bundle-for-build.ts";

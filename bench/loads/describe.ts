@@ -39,8 +39,9 @@ function storeParts(situation: StoreSituation): Part[] {
 function describeCrowd({ clients, calls, operation, bytes, bytesPerSecond, roundTripMs }: Crowd): string {
   if (operation === "bulk")
     return `bulk commands on ${calls} directories of ${size(bytes)}, ${roundTripMs} ms away`;
-  const link = bytesPerSecond === undefined ? "" : ` at ${size(bytesPerSecond)}/s`;
-  return `${clients} × ${calls} ${operation}s of ${size(bytes)}${link}`;
+  const speed = bytesPerSecond === undefined ? "" : ` at ${size(bytesPerSecond)}/s`;
+  const distance = roundTripMs === undefined ? "" : ` with a round trip of ${roundTripMs} ms`;
+  return `${clients} × ${calls} ${operation}s of ${size(bytes)}${speed}${distance}`;
 }
 
 function size(bytes: number): string {

@@ -2,9 +2,12 @@
 import { Dice } from "../../test/faults/simulation/dice.ts";
 
 export type Language = "typescript" | "python" | "go";
-export type Operation = "put" | "get" | "sleep" | "relay" | "meet" | "bulk";
+/** What the tasks of one program do with the client that they share. `clients.ts` describes these operations. */
+export const TASK_OPERATIONS = ["hot-put", "shared-put", "update"] as const;
+export type Operation =
+  "put" | "get" | "sleep" | "relay" | "meet" | "bulk" | (typeof TASK_OPERATIONS)[number];
 
-/** Clients that all do the same, each on a connection of its own. */
+/** Clients that all do the same. Each has a connection of its own, unless they are tasks that share a client. */
 export interface Crowd {
   readonly clients: number;
   /** The number of calls that each client makes, one after another. For bulk commands, the number of directories. */
@@ -13,6 +16,7 @@ export interface Crowd {
   readonly bytes: number;
   /** The speed of each client's link, or undefined for plain loopback. */
   readonly bytesPerSecond?: number;
+  /** The round trip that the link adds, if any. */
   readonly roundTripMs?: number;
 }
 
@@ -201,7 +205,10 @@ function storeSituation(seed: number, dice: Dice): StoreSituation {
     crowds:
       seed % 10 === 9
         ? [bulkCrowd(dice)]
-        : Array.from({ length: count }, () => storeCrowd(dice, (memoryMib * MIB) / 16, mostClients)),
+        : [
+            ...Array.from({ length: count }, () => storeCrowd(dice, (memoryMib * MIB) / 16, mostClients)),
+            ...taskCrowds(new Dice(seed, "tasks"), isNative),
+          ],
   };
 }
 
@@ -213,6 +220,15 @@ function bulkCrowd(dice: Dice): Crowd {
     bytes: spread(dice, 20, 2_000),
     roundTripMs: 30,
   };
+}
+
+/** In half of the situations, a program's tasks share one client, often at a distance from the servers. */
+function taskCrowds(dice: Dice, isNative: boolean): Crowd[] {
+  if (dice.oneIn(2)) return [];
+  // Through a gateway, the puts of one key are known to take a round trip each.
+  const operation = dice.pick(TASK_OPERATIONS.filter((one) => isNative || one !== "hot-put"));
+  const crowd = { clients: spread(dice, 16, 64), operation, bytes: spread(dice, 20, 2_000) };
+  return [dice.oneIn(3) ? { ...crowd, calls: 50 } : { ...crowd, calls: 20, roundTripMs: 30 }];
 }
 
 function storeCrowd(dice: Dice, roomBytes: number, mostClients: number): Crowd {

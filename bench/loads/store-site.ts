@@ -69,10 +69,11 @@ export class StoreSite implements Site {
   }
 
   async crowd({ operation, bytesPerSecond, roundTripMs }: Crowd): Promise<Clients> {
-    if (operation === "bulk") {
+    if (roundTripMs !== undefined) {
       const far = await Promise.all(
         this.ports.map((port) => this.forwarders.open(() => port, Infinity, roundTripMs)),
       );
+      if (operation !== "bulk") return this.clientsAt(far);
       const addresses = far.map((port) => `127.0.0.1:${port}`);
       return new BulkCommands((...args) => this.kvClientAt(addresses, args), this.servers.directory);
     }

@@ -11,13 +11,6 @@ import { CALL_TIMEOUT_MS } from "../links/linked-store.ts";
 
 const DRIVERS = new URL("../../test/system/clients/drivers/", import.meta.url);
 const VALUE = Buffer.alloc(256);
-const KEYS = 1_000;
-let puts = 0;
-
-/** Concurrent writers share a client, whose puts of one key would wait for each other. */
-function nextKey(): string {
-  return `key/${puts++ % KEYS}`;
-}
 const ETCD_RETRY_MS = 20;
 
 export const CLIENTS = ["TypeScript", "Python", "Go", "at another server", "etcd"] as const;
@@ -61,7 +54,7 @@ export async function prepareSundial(): Promise<WithSubject> {
         driver: new Driver(command, addresses, options),
       }));
       const clients = servers.map((server) => clientAt(cluster, server, { servers: [server.address] }));
-      const put: Subject["put"] = (server) => clients[server]!.put(nextKey(), VALUE);
+      const put: Subject["put"] = (server) => clients[server]!.put("key", VALUE);
       try {
         await body({
           leader: async () => servers.indexOf(await cluster.leader()),
@@ -84,7 +77,7 @@ export async function prepareSundial(): Promise<WithSubject> {
 
 export const withEtcd: WithSubject = (hosts, body) =>
   withEtcdMembers(hosts, (members) => {
-    const put: Subject["put"] = (server) => members[server]!.put(nextKey(), VALUE);
+    const put: Subject["put"] = (server) => members[server]!.put("key", VALUE);
     return body({
       leader: () => leaderIndexOf(members),
       signal: (server, signal) => members[server]!.server.signal(signal),

@@ -32,10 +32,37 @@ func connect() *kv.Client {
 	return client
 }
 
-func call(client *kv.Client, operation string, data []byte, number int) error {
-	if operation == "put" {
-		_, err := client.Put(ctx, fmt.Sprintf("put/%d/%d", len(data), number%keys), data)
+type firstVersion struct {
+	Visits int `json:"visits"`
+}
+
+func updateNewerRecord(client *kv.Client, key, note string) error {
+	if _, err := client.Put(ctx, key, fmt.Appendf(nil, `{"visits":0,"note":%q}`, note)); err != nil {
 		return err
+	}
+	return kv.WithCodec(client.Namespace(""), kv.JSON[firstVersion]()).Update(ctx, func(tx *kv.Tx[firstVersion]) error {
+		record, err := tx.Get(key)
+		if err != nil {
+			return err
+		}
+		return tx.Put(key, firstVersion{record.Visits + 1})
+	})
+}
+
+func call(client *kv.Client, operation string, data []byte, number int) (err error) {
+	shared, task := clients[0], number%len(clients)
+	switch operation {
+	case "put":
+		_, err = client.Put(ctx, fmt.Sprintf("put/%d/%d", len(data), number%keys), data)
+		return err
+	case "hot-put":
+		_, err = shared.Put(ctx, "hot", data)
+		return err
+	case "shared-put":
+		_, err = shared.Put(ctx, fmt.Sprintf("task/%d", task), data)
+		return err
+	case "update":
+		return updateNewerRecord(shared, fmt.Sprintf("record/%d", task), strings.Repeat("x", len(data)))
 	}
 	pair, err := client.Get(ctx, fmt.Sprintf("size/%d/%d", len(data), number%keys))
 	if err == nil && len(pair.Value) != len(data) {

@@ -42,7 +42,7 @@ test("one key is overwritten again and again: history is compacted by itself, an
     const client = cluster.client();
     const overwrite = async (): Promise<void> => {
       for (let done = 0; done < 1_000; done += 50)
-        await Promise.all(Array.from({ length: 50 }, () => client.txn().put("key", VALUE).commit()));
+        await Promise.all(Array.from({ length: 50 }, () => client.put("key", VALUE)));
       await levelledOff(cluster);
     };
     // A compaction in the middle of a round keeps the file below its usual size, so one round may not reach that.

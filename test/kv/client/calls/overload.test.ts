@@ -3,14 +3,15 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { CallQueue } from "../../../../src/kv/client/calls/call-queue.ts";
 import { KV_LOCK_WAIT } from "../../../../src/kv/gen/kv.ts";
+import type { KvClient } from "../../../../src/kv/index.ts";
 import { codeOf, simulated, throttle } from "../stage.ts";
 
 /** These limits allow about 10 calls a second. */
 const SLOW = { callsInFlight: 2, delayMs: 200 };
 
-for (const [keys, keyOf, possible] of [
-  ["many keys", (ms: number) => `k${ms}`, 60],
-  ["one key", () => "k", 30],
+for (const [keys, keyOf] of [
+  ["many keys", (ms: number) => `k${ms}`],
+  ["one key", () => "k"],
 ] as const)
   simulated(
     `under overload, puts of ${keys} keep succeeding at almost the full rate`,
@@ -23,28 +24,32 @@ for (const [keys, keyOf, possible] of [
         await sleep(50);
       }
       const successes = (await Promise.all(puts)).filter(Boolean).length;
-      assert.ok(successes >= 0.8 * possible, `${successes} puts have succeeded in the time for ${possible}`);
+      assert.ok(successes >= 48, `${successes} puts have succeeded in the time for 60`);
     },
   );
 
-simulated("late calls are still sent, in order, when no other call waits", async ({ connect }) => {
-  const kv = connect("busy", { timeoutMs: 3_000 });
-  throttle(kv, { ...SLOW, callsInFlight: 1 });
-  const sums = Array.from({ length: 11 }, () => kv.add("k"));
-  assert.is(await codeOf(kv.get("k", { timeoutMs: 10 })), "UNAVAILABLE");
-  for (const [at, sum] of (await Promise.all(sums)).entries()) assert.is(sum, at + 1);
-});
+for (const [calls, write] of [
+  ["additions", (kv: KvClient) => kv.add("k")],
+  ["puts of one key", async (kv: KvClient) => (await kv.put("k", "v")).keyVersion],
+] as const) {
+  simulated(`late ${calls} are still sent, in order, when no other call waits`, async ({ connect }) => {
+    const kv = connect("busy", { timeoutMs: 3_000 });
+    throttle(kv, { ...SLOW, callsInFlight: 1 });
+    const counts = Array.from({ length: 11 }, () => write(kv));
+    assert.is(await codeOf(kv.get("k", { timeoutMs: 10 })), "UNAVAILABLE");
+    for (const [at, count] of (await Promise.all(counts)).entries()) assert.is(count, at + 1);
+  });
 
-simulated("another call's short timeout lets no call overtake", async ({ connect, sleep }) => {
-  const kv = connect("busy", { timeoutMs: 3_000 });
-  throttle(kv, { ...SLOW, callsInFlight: 1 });
-  const older = Array.from({ length: 11 }, () => kv.add("k"));
-  assert.is(await codeOf(kv.get("k", { timeoutMs: 10 })), "UNAVAILABLE");
-  await sleep(1_600);
-  const younger = Array.from({ length: 8 }, () => kv.add("k"));
-  const results = await Promise.all([...older, ...younger]);
-  for (const [at, sum] of results.entries()) assert.is(sum, at + 1);
-});
+  simulated(`another call's short timeout lets no ${calls} overtake`, async ({ connect, sleep }) => {
+    const kv = connect("busy", { timeoutMs: 3_000 });
+    throttle(kv, { ...SLOW, callsInFlight: 1 });
+    const older = Array.from({ length: 11 }, () => write(kv));
+    assert.is(await codeOf(kv.get("k", { timeoutMs: 10 })), "UNAVAILABLE");
+    await sleep(1_600);
+    const younger = Array.from({ length: 8 }, () => write(kv));
+    for (const [at, count] of (await Promise.all([...older, ...younger])).entries()) assert.is(count, at + 1);
+  });
+}
 
 test("a call yields only a slot in which it cannot finish", async () => {
   const queue = new CallQueue({ nowMs: () => 0, after: () => () => {} }, 1);
