@@ -1,6 +1,6 @@
 // test-computes
 // test-limit-ms: 300000
-// test-budget-s: 30
+// test-budget-s: 40
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { KvClient } from "../../../src/kv/index.ts";

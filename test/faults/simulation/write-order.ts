@@ -65,7 +65,9 @@ export async function checkWriteOrder({ seed, hasFaults, sabotage }: OrderRun): 
     }
     return violations;
   };
-  return cluster.complete(run(), "the writes have ended", 600_000);
+  const violations = await cluster.complete(run(), "the writes have ended", 600_000);
+  cluster.witness.requireHarmony();
+  return violations;
 }
 
 class Writer {

@@ -72,7 +72,7 @@ export class SimulatedWitness {
       this.compare(server, machine, entry, outcome, command);
       if (outcome !== null && hasOperations(outcome))
         this.compareOperations(server, entry, resultText(command!, outcome));
-      this.checkRevision(server, entry, revision, machine.revision, outcome);
+      this.checkRevision(server, entry, revision, machine.revision, outcome, command);
       return outcome;
     };
   }
@@ -168,11 +168,16 @@ export class SimulatedWitness {
     before: number,
     after: number,
     outcome: WriteResult | null,
+    command: Command | null,
   ): void {
+    const series = command !== null && "values" in command.args ? command.args.values.length : undefined;
     const isRight =
       after === before ||
+      (after - before === series && revisionIn(outcome) === before + 1) ||
       after === before + keysDeletedIn(outcome) ||
-      ((after === before + 1 || isTransaction(outcome)) && revisionIn(outcome) === after);
+      (series === undefined &&
+        (after === before + 1 || isTransaction(outcome)) &&
+        revisionIn(outcome) === after);
     if (!isRight)
       this.violations.push(`server ${server} went from revision ${before} to ${after} at entry ${index}`);
   }

@@ -34,7 +34,7 @@ class WriteOrder(unittest.IsolatedAsyncioTestCase):
         ]
 
     async def history(self) -> list[tuple[int, bytes | None]]:
-        return [(version.revision, version.value) async for version in self.kv.history(self.key)][::-1]
+        return [(version.mod_revision, version.value) async for version in self.kv.history(self.key)][::-1]
 
     def hold_calls(self, name: str) -> tuple[asyncio.Event, asyncio.Event]:
         """Returns an event that is set when `writes.name` is called, and one that lets the call go on."""
