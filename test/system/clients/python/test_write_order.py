@@ -33,7 +33,7 @@ class WriteOrder(unittest.IsolatedAsyncioTestCase):
             for number in range(count)
         ]
 
-    async def history(self) -> list[tuple[int, bytes | None]]:
+    async def history(self) -> list[tuple[int, bytes]]:
         return [(version.mod_revision, version.value) async for version in self.kv.history(self.key)][::-1]
 
     def hold_calls(self, name: str) -> tuple[asyncio.Event, asyncio.Event]:
