@@ -115,8 +115,10 @@ export class CallDrawer {
 
   /** Most are writes, which give the reads something to find. */
   name(): KvName {
-    // Only servers create the secret.
-    const all = (Object.keys(PROCEDURES) as KvName[]).filter((name) => name !== "createSecret");
+    // Only servers create the secret. A seed with long series takes minutes, so `../write-order.ts` makes those calls.
+    const all = (Object.keys(PROCEDURES) as KvName[]).filter(
+      (name) => name !== "createSecret" && name !== "putSeries",
+    );
     const writes = all.filter((name) => PROCEDURES[name].route === "log");
     const kind = this.dice.weigh({ any: 1, read: 2, write: 4, basic: 4 });
     if (kind === "any") return this.dice.pick(all);
@@ -343,7 +345,7 @@ export class CallDrawer {
   private lease(): Buffer {
     const { dice } = this;
     const existing = this.state().leases.keysArray();
-    const isOfPut = this.procedure === "txn" || this.procedure === "putSeries";
+    const isOfPut = this.procedure === "txn";
     if (isOfPut && !this.amount("leased", [false, true])) return Buffer.alloc(8);
     const granted = isOfPut ? existing.filter((name) => name.startsWith("l")) : existing;
     if (granted.length > 0 && (isOfPut ? !dice.oneIn(20) : dice.oneIn(2)))
