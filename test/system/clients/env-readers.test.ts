@@ -16,7 +16,9 @@ import { scratchDirectory } from "../../support/scratch-directory.ts";
 const ORDINARY = ["", "a b", "it's", '["a","b"]', "pa$$word", "#1", "C:\\data", "two\nlines", "`id`", " é "];
 const AWKWARD = ['["Joe\'s"]', "C:\\data\\", "\\\\server\\share", "$".concat("{HOME}"), "a\r\nb", "it's $5"];
 const PARTS = ["a", "n", " ", "'", '"', "`", "\\", "$", "{", "}", "#", "\n", "\r", "="];
-const GENERATED = await fc.sample(fc.string({ unit: fc.constantFrom(...PARTS), maxLength: 6 }), 600);
+const GENERATED = await fc.sample(fc.string({ unit: fc.constantFrom(...PARTS), maxLength: 6 }), {
+  numRuns: 600,
+});
 
 const PRINT_ENVIRONMENT = "console.log(JSON.stringify(process.env))";
 const PRINT_DOTENV = "import dotenv, json, sys; print(json.dumps(dotenv.dotenv_values(sys.argv[1])))";

@@ -1,4 +1,7 @@
-/** This folder has what `kv_client` adds to the jobs of `src/cli/job`: their cluster, their variables and their repetition. */
+/**
+ * This folder has what `kv_client` adds to the jobs of `src/cli/job`: their cluster, their variables and their repetition.
+ * Start reading at `jobRunnerFor`.
+ */
 import { type JobEnd, type JobOptions, JobRunner } from "../../job/job-runner.ts";
 import type { CommandContext } from "../command-context.ts";
 import { jobVariables } from "./job-cluster.ts";

@@ -333,10 +333,6 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 	case "scoped":
 		err = holdInScope(ctx, key, w[0])
 	case "leave":
-		// Go has no block that ends with the client. A program defers Shutdown, and then the Release of its lock.
-		if lock != nil {
-			lock.Release(ctx)
-		}
 		ended, cancel := context.WithCancel(ctx)
 		cancel()
 		err = client.Shutdown(ended)

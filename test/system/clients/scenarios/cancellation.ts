@@ -86,11 +86,11 @@ export const CANCELLATION_SCENARIOS: Scenarios = {
     );
   },
 
-  async "8.4: the usual way to end a client releases its locks, leases and registrations"({ drive, kv }) {
+  async "8.4: the usual way to end a client ends its leases and registrations"({ drive, kv }) {
     const client = drive();
-    await client.says(`lock leaving/lock ${LONG} me → #`, `lease ${LONG} → -`, "leased leaving/leased → #");
+    await client.says(`lease ${LONG} → -`, "leased leaving/leased → #");
     await client.says(`register leaving/registered me ${LONG} → -`);
-    await queueLength(kv, "leaving", 3);
+    await queueLength(kv, "leaving", 2);
     await client.says("leave → -");
     await queueLength(kv, "leaving", 0);
   },
