@@ -51,7 +51,7 @@ const REPAIR = `${MARKS_NAME}.1`;
 /** A key that the change determines gets the mark of its source, and every other key keeps its own. */
 export class MarkPlan {
   readonly stored: StoredMarks;
-  /** The edits that belong to the write of a key. Those of a map are under its prefix, and belong to every put below it. */
+  /** The edits that belong to the write of a key. A map's edits are under its prefix, and belong to every put below it. */
   readonly ofKeys: Map<string, MarkEdit[]> = new Map();
   readonly ofMaps: Map<string, MarkEdit[]> = new Map();
   /** The edits that change no present type. They need no write of a value, and count as no difference. */

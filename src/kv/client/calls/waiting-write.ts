@@ -1,4 +1,3 @@
-import { AsyncResource } from "node:async_hooks";
 import { timerDelay } from "../../../base/timer-delay.ts";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import type { KvPutOk } from "../../gen/kv.ts";
@@ -62,7 +61,8 @@ export class WaitingWrite {
     this.request = request;
     this.calledMs = clock.nowMs();
     this.report = areCallsObserved() ? new CallReport(clock, WAIT, false) : undefined;
-    this.asCaller = this.report === undefined ? run : AsyncResource.bind(run);
+    this.asCaller =
+      this.report === undefined ? run : process.getBuiltinModule("node:async_hooks").AsyncResource.bind(run);
     this.stopListening =
       signal &&
       onAbort(signal, () =>
