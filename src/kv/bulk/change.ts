@@ -148,6 +148,7 @@ async function writeAtomically(change: Change, plan: Plan, writer: StepWriter): 
     return true;
   } catch (error) {
     if (!isTooLarge(error) || steps.length === 1) throw error;
+    if (await plan.detachIdleMarks()) return writeAtomically(change, plan, writer);
     if (!change.allowsBatches) throw needsBatches((error as Error).message);
     return false;
   }

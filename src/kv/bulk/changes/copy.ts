@@ -117,6 +117,7 @@ export class Copy implements Change {
       plan.marks.record(key, "kept");
     } else if (plan.mayOverwrite(current)) {
       if (replaced !== undefined) this.checkExpiry(plan, source, replaced);
+      if (replaced !== undefined && target === "unread") plan.marks.replaced.add(key);
       this.addStep(plan, source, key, target === "unread" ? undefined : (current?.modRevision ?? 0));
       return true;
     }

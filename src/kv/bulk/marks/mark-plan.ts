@@ -14,6 +14,7 @@ import { expiryOf } from "../../protocol/model/expiry.ts";
 import { isInRanges, type PrefixChange } from "../base/key-prefix.ts";
 import { KeySet } from "../base/key-set.ts";
 import { BATCH_STEPS } from "../base/policy.ts";
+import { type Step, writesOf } from "../base/steps.ts";
 import type { Exclusions } from "../reading/exclusions.ts";
 import type { StoreReader } from "../reading/store-reader.ts";
 import { directoriesOf, levelOf, mayUseMarks, StoredMarks } from "./stored-marks.ts";
@@ -56,6 +57,8 @@ export class MarkPlan {
   readonly ofMaps: Map<string, MarkEdit[]> = new Map();
   /** The edits that change no present type. They need no write of a value, and count as no difference. */
   readonly loose: MarkEdit[] = [];
+  /** The existing keys that steps without a condition replace. */
+  readonly replaced: KeySet = new KeySet();
   /** The key ranges whose keys have all been recorded. A mark without a key in them is removed. */
   listed: readonly KeySpan[] = [];
   private readonly reader: StoreReader;
@@ -176,6 +179,24 @@ export class MarkPlan {
       } else for (const edit of edits) await this.addLoose(edit);
     }
     if (hasWrites) for (const edit of stale) await this.addLoose(edit);
+  }
+
+  /**
+   * Takes the edits that change no present type out of a step's transaction, so that they do not cost a change its atomicity.
+   * They follow it, unless the step replaces a value: an undo would then give that value the later mark.
+   */
+  async detachIdleEdits(step: Step): Promise<void> {
+    for (const { key, value } of writesOf(step)) {
+      const edits = this.ofKeys.get(key.toString()) ?? [];
+      const isIdle = ({ name, before, after }: MarkEdit): boolean =>
+        value === undefined
+          ? !this.keys.written.has(key)
+          : haveSameEffect(name, before, after, value.toString());
+      if (!edits.every(isIdle) || edits.every(({ before, after }) => before === after)) continue;
+      this.ofKeys.delete(key.toString());
+      const replacesValue = value !== undefined && (Boolean(step.modRevision) || this.replaced.has(key));
+      if (!replacesValue) for (const edit of edits) await this.addLoose(edit);
+    }
   }
 
   /** Returns the marks that a directory has after the change. */

@@ -41,6 +41,7 @@ export class Plan implements AsyncDisposable {
   private readonly reader: StoreReader;
   private bytes = 0;
   private markWrites = 0;
+  private markBytes = 0;
 
   constructor(reader: StoreReader, revision: number, rules: MarkRules) {
     this.reader = reader;
@@ -56,7 +57,7 @@ export class Plan implements AsyncDisposable {
 
   /** Whether the plan is within the protocol's limits for a transaction. A server can have lower limits. */
   get fitsOneTransaction(): boolean {
-    return this.writes <= KV_OPS_MAX && this.bytes <= KV_ITEM_MAX;
+    return this.writes <= KV_OPS_MAX && this.bytes + this.markBytes <= KV_ITEM_MAX;
   }
 
   add(step: PlannedStep): void {
@@ -98,12 +99,24 @@ export class Plan implements AsyncDisposable {
       this.add({ key: entry.key, value: entry.value, modRevision: entry.modRevision });
       await this.steps.spill();
     }
-    const { writes } = writesOfEdits(
-      marks.stored,
-      [...marks.ofKeys.values(), ...marks.ofMaps.values()].flat(),
-    );
+    const mightFit = this.fitsOneTransaction;
+    this.countMarks();
+    if (mightFit && !this.fitsOneTransaction) await this.detachIdleMarks();
+  }
+
+  /** Makes a small plan's transaction smaller, by the marks that change no type yet. Returns false if it has none. */
+  async detachIdleMarks(): Promise<boolean> {
+    const { markWrites } = this;
+    for await (const steps of this.pages()) for (const step of steps) await this.marks.detachIdleEdits(step);
+    this.countMarks();
+    return this.markWrites < markWrites;
+  }
+
+  private countMarks(): void {
+    const { stored, ofKeys, ofMaps } = this.marks;
+    const { writes } = writesOfEdits(stored, [...ofKeys.values(), ...ofMaps.values()].flat());
     this.markWrites = writes.length;
-    for (const { key, value } of writes) this.bytes += key.length + (value?.length ?? 0);
+    this.markBytes = writes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
   }
 
   /** Yields the steps with their values, page by page. */

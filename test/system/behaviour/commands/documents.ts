@@ -3,6 +3,7 @@ import { deepStrictEqual } from "node:assert";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as assert from "uvu/assert";
+import { StoreReader } from "../../../../src/kv/bulk/reading/store-reader.ts";
 import fc from "../../../support/fast-check.ts";
 import { anyDocument } from "../../../support/generated-documents.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
@@ -47,6 +48,23 @@ export const DOCUMENTS: CommandTests = {
       }),
       { numRuns: 15 },
     );
+  },
+
+  async "the marks of quotes alone do not make a change too large for one transaction"(site) {
+    // The values fit in a move on a gateway or a native cluster, but not together with a key of marks for each map.
+    const count = (await new StoreReader(site.client()).isGateway()) ? 22 : 200;
+    const tenants = Object.fromEntries(
+      Array.from({ length: count }, (_, at) => [`t${at}`, { host: `h${at}`, plan: "free" }]),
+    );
+    await output(site, importOf("quoted1/", { ...tenants, version: "1.10" }));
+    await output(site, "mv --prefix quoted1/ quoted2/");
+    await output(site, "put quoted2/t7/host 1234");
+    await assertDocument(site, "quoted2/", {
+      ...tenants,
+      t7: { host: "1234", plan: "free" },
+      version: "1.10",
+    });
+    assert.is(await site.client().count({ prefix: "quoted1/" }), 0);
   },
 
   async "only exceptions have marks, a put takes effect, and a dry run sees a changed type"(site) {
