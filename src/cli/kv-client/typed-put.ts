@@ -1,14 +1,14 @@
 import { isUtf8 } from "node:buffer";
 import { MarkPlan } from "../../kv/bulk/marks/mark-plan.ts";
 import { addMarkWrites, MarkWriter } from "../../kv/bulk/marks/mark-writer.ts";
-import { levelOf } from "../../kv/bulk/marks/stored-marks.ts";
+import { levelOf, mayUseMarks } from "../../kv/bulk/marks/stored-marks.ts";
 import { StoreReader } from "../../kv/bulk/reading/store-reader.ts";
 import type { KvPutOptions } from "../../kv/client/arguments/call-options.ts";
 import { KvConditionsError } from "../../kv/client/errors.ts";
 import type { KvClient } from "../../kv/client/kv-client.ts";
 import { type DocumentValue, kindOf } from "../../kv/document/document.ts";
-import { isMarksKey } from "../../kv/document/marks.ts";
-import type { KvPutOk } from "../../kv/gen/kv.ts";
+import { isMarksKey, MARKS_NAME } from "../../kv/document/marks.ts";
+import { KV_MAY_READ, type KvPutOk } from "../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../exit-codes.ts";
 import { quoteData } from "./data-text.ts";
 import { conflictFailure } from "./write-condition.ts";
@@ -63,6 +63,12 @@ async function planMark(
 ): Promise<MarkPlan> {
   const level = levelOf(key.toString());
   const name = key.toString().slice(level.length);
+  if (!(await mayUseMarks(reader, level, KV_MAY_READ)))
+    throw new CommandFailure(
+      ExitCode.REFUSED,
+      `nothing written: --type needs the key ${quoteData(Buffer.from(level + MARKS_NAME), false)}, which you cannot read`,
+      "DENIED",
+    );
   const plan = new MarkPlan(reader, revision, {
     describes: (directory) => directory === level,
     isImport: true,

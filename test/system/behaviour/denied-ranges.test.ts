@@ -196,4 +196,14 @@ test("a value that needs no mark needs no permission for the marks, and one that
   assert.equal(await lines("root", "range --prefix shop/"), ["shop/greeting\thello"]);
 });
 
+test("marks that the user cannot read are not taken for missing ones", async () => {
+  await as("root", "access grant user:ann read,write staging/tag");
+  for (const key of ["staging/tag", "ann/typed/tag"]) await as("root", `put ${key} 1.10 --type=string`);
+  assert.match((await as("ann", "put staging/tag 2 --type=number", 4)).stderr, "staging/.sundial-types");
+  await as("ann", "put staging/tag 1.20");
+  await as("ann", "cp staging/tag ann/typed/tag");
+  const { stdout } = await as("root", "export --format=json --prefix=ann/typed/");
+  assert.equal(JSON.parse(stdout), { tag: "1.20" });
+});
+
 test.run();

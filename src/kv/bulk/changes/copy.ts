@@ -14,7 +14,13 @@ import { readAhead } from "../base/streams.ts";
 import type { Change } from "../change.ts";
 import { doublesSeparator, joinsNames, SiblingCheck } from "../checks/separators.ts";
 import type { MarkRules } from "../marks/mark-plan.ts";
-import { directoriesOf, levelOf, markedDirectoryOf, StoredMarks } from "../marks/stored-marks.ts";
+import {
+  directoriesOf,
+  levelOf,
+  markedDirectoryOf,
+  mayUseMarks,
+  StoredMarks,
+} from "../marks/stored-marks.ts";
 import { haveSameValue, StoreReader, type Target } from "../reading/store-reader.ts";
 import type { Plan } from "../writing/plan.ts";
 
@@ -56,6 +62,8 @@ export class Copy implements Change {
   readonly markRules: MarkRules;
   private readonly request: CopyRequest;
   private readonly span: KvSpanOptions;
+  /** False if the user may not read the marks of a single source key. Its target then keeps its own mark. */
+  private knowsSourceMarks = true;
 
   constructor(kv: KvClient, request: CopyRequest) {
     this.reader = new StoreReader(kv);
@@ -65,7 +73,7 @@ export class Copy implements Change {
     this.unchanged = request.allowsBatches ? undefined : this.span;
     const level = levelOf(request.to.toString());
     this.markRules = {
-      describes: (directory) => directory.startsWith(level),
+      describes: (directory) => this.knowsSourceMarks && directory.startsWith(level),
       keepsVariables: !request.isPrefix,
     };
   }
@@ -215,6 +223,7 @@ export class Copy implements Change {
     const { from, to, isPrefix } = this.request;
     if (!isUtf8(from) || !isUtf8(to)) return;
     if (isPrefix) plan.marks.visit(to.toString());
+    else this.knowsSourceMarks = await mayUseMarks(this.reader, levelOf(from.toString()), KV_MAY_READ);
     const above = directoriesOf(from.toString()).filter(
       (directory) => !isPrefix || directory !== from.toString(),
     );
