@@ -148,3 +148,23 @@ func TestAnUpdateKeepsUnknownFieldsAndTheSpellingOfNames(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUpdateFailsIfAnObjectWithUnknownFieldsMoves(t *testing.T) {
+	type server struct{ Host string }
+	type pair struct {
+		Primary, Standby *server  `json:",omitempty"`
+		Todo, Done       []server `json:",omitempty"`
+	}
+	const servers = `{"Primary":{"Host":"a","port":1},"Standby":{"Host":"b"}}`
+	for _, update := range []struct{ stored, next, want string }{
+		{servers, `{"Primary":{"Host":"b"},"Standby":{"Host":"a"}}`, "the fields Primary.port;"},
+		{servers, `{"Primary":{"Host":"c"}}`, `{"Primary":{"Host":"c","port":1}}`},
+		{`{"Todo":[{"Host":"a","port":1}]}`, `{"Done":[{"Host":"a"}]}`, "the fields Todo[].port;"},
+		{`{"Todo":[{"Host":"a"}],"x":1}`, `{"Done":[{"Host":"a"}]}`, `{"Done":[{"Host":"a"}],"x":1}`},
+	} {
+		got, err := JSON[pair]().keepingFields("k", []byte(update.stored), []byte(update.next))
+		if err == nil && !isSameJSON(got, []byte(update.want)) || err != nil && !strings.Contains(err.Error(), update.want) {
+			t.Errorf("%s became %s, %v", update.stored, got, err)
+		}
+	}
+}

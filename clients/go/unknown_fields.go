@@ -45,6 +45,7 @@ func withUnknownFields(storedData, data []byte, rewrite rewriter) (merged []byte
 	isRespelled := names.apply(next)
 	var places comparison
 	places.visit(stored, kept, next, nil, "")
+	places.unplaced = append(places.unplaced, fieldsOfMovedObjects(stored, kept, next)...)
 	probes := fieldProbes{stored, rewrite}
 	if unknown := probes.unknownAmong(places.unplaced, false); len(unknown) > 0 {
 		return nil, pathsOf(unknown)

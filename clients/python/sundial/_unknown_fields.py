@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ._field_probes import Field, FieldProbes, Rewrite, dump, missing_fields, parse_exactly, path_of
+from ._moved_objects import fields_of_moved_objects
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +44,7 @@ def with_unknown_fields(stored_data: bytes, data: bytes, rewrite: Rewrite) -> by
         return data
     comparison = _Comparison()
     comparison.visit(stored, kept, new, (), "")
+    comparison.unplaced += fields_of_moved_objects(stored, kept, new)
     probes = FieldProbes(stored, rewrite)
     if unknown := probes.unknown_among(comparison.unplaced, is_quick=False):
         return _paths_of(unknown)

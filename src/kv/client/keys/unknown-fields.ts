@@ -1,6 +1,7 @@
 /** Carries the fields of stored JSON that a codec does not know into the value that an update writes (rule 17.3). */
 import { type Container, isContainer, isSameValue, parseExactly } from "./exact-json.ts";
 import { type Field, FieldProbes, missingFields, pathOf, type Rewrite } from "./field-probes.ts";
+import { fieldsOfMovedObjects } from "./moved-objects.ts";
 
 /** A part of the stored value that the new value may need: a missing field, or a list that has some. */
 interface Part {
@@ -42,10 +43,14 @@ export function withUnknownFields(
   if (missingFields(JSON.parse(json.stored), JSON.parse(json.kept), "").length === 0) return json.next;
   const stored = parseExactly(json.stored);
   const kept = parseExactly(json.kept);
+  const next = parseExactly(json.next);
   const comparison = new Comparison();
-  comparison.visit({ stored, kept, next: parseExactly(json.next) }, [], "");
+  comparison.visit({ stored, kept, next }, [], "");
   const probes = new FieldProbes(stored, rewrite);
-  let unknown = probes.unknownAmong(comparison.unplaced, false);
+  let unknown = probes.unknownAmong(
+    [...comparison.unplaced, ...fieldsOfMovedObjects(stored, kept, next)],
+    false,
+  );
   if (unknown.size > 0) return pathsOf(unknown.keys());
   let { parts } = comparison;
   for (const { isQuick, selects } of ROUNDS) {

@@ -47,6 +47,17 @@ test("a part that the update removes or replaces takes its unknown fields with i
   assert.equal(updated(codec, { a: newer, b: newer, list: [newer] }, next), next);
 });
 
+test("an update fails if an object with unknown fields moves, and only then", () => {
+  const server = z.object({ host: z.string() });
+  const codec = json(z.record(z.string(), z.union([server, z.array(server)])));
+  const [a, b] = [{ host: "a" }, { host: "b" }];
+  const newer = { ...a, port: 1 };
+  assert.throws(() => updated(codec, { one: newer, two: b }, { one: b, two: a }), /fields one\.port;/);
+  assert.throws(() => updated(codec, { one: newer }, { renamed: a }), /fields one\.port;/);
+  assert.throws(() => updated(codec, { todo: [newer] }, { todo: [], done: [a] }), /fields todo\[\]\.port;/);
+  assert.equal(updated(codec, { one: newer, two: b }, { one: a, three: b }), { one: newer, three: b });
+});
+
 test("a default that differs each time hides no unknown field", () => {
   let ids = 0;
   const codec = codecOf(({ id = ids++ }) => ({ id }));

@@ -32,6 +32,13 @@ class UnknownFields(unittest.TestCase):
         expected = {name: entry | {"n": 1} for name, entry in stored.items()} | {"7": {"n": 2, "hold": 7}}
         self.assertEqual(updated(book, stored, new), expected)
 
+    def test_an_update_fails_if_an_object_with_unknown_fields_moves(self) -> None:
+        book = codec.json(lambda stored: {name: entry_of(entry) for name, entry in stored.items()})
+        stored = {"a": {"n": 1, "vip": True}, "b": {"n": 2}}
+        for new in ({"a": {"n": 2}, "b": {"n": 1}}, {"c": {"n": 1}}):
+            self.assertRaisesRegex(sundial.DecodeError, "fields a.vip;", updated, book, stored, new)
+        self.assertEqual(updated(book, stored, {"a": {"n": 1}, "c": {"n": 2}}), {"a": stored["a"], "c": {"n": 2}})
+
     def test_a_long_list_with_omitted_fields_can_change(self) -> None:
         entries = codec.json(lambda stored: [entry_of(entry) for entry in stored])
         self.assertEqual(updated(entries, [{"n": 1, "limit": 0}] * 200, [{"n": 2}]), [{"n": 2}])
