@@ -12,8 +12,10 @@ class KeyBacklog[W]:
     def __init__(self) -> None:
         #: In the order of the calls.
         self.writes: OrderedDict[W, None] = OrderedDict()
-        #: Whether the latest write of the key has got its result, and when one last did.
-        self.has_progress = False
+        #: Whether the latest write has got its result, or was cancelled. A cancellation is no sign of an outage: in a
+        #: backlog, the oldest write is always late.
+        self.allows_series = False
+        #: When a write of the key last got its result.
         self.progress_at = -math.inf
         self._durations = (0.0, 0.0)
         self._sent_at: float | None = None
@@ -30,9 +32,9 @@ class KeyBacklog[W]:
     def note_sent(self) -> None:
         self._sent_at = time.monotonic()
 
-    def note_ended(self, has_result: bool) -> None:
+    def note_ended(self, *, has_result: bool, was_cancelled: bool) -> None:
         now = time.monotonic()
-        self.has_progress = has_result
+        self.allows_series = has_result or was_cancelled
         if has_result:
             self.progress_at = now
         if self._sent_at is not None:

@@ -127,10 +127,10 @@ async def _wait(key: bytes, write: WaitingWrite, backlog: KeyBacklog[WaitingWrit
 
 
 def _members_of_series(key: bytes, first: WaitingWrite, backlog: KeyBacklog[WaitingWrite]) -> list[WaitingWrite]:
-    # A series follows only a success. In an outage, its writes would have to end as uncertain one by one.
+    # No series follows a failure. In an outage, its writes would have to end as uncertain one by one.
     if (
         first.expiry is None
-        or not backlog.has_progress
+        or not backlog.allows_series
         or time.monotonic() < first.operation.engine.series_paused_until
     ):
         return []

@@ -3,7 +3,7 @@ import type { ClientWorld } from "../client-world.ts";
 import { KvConflictError, KvDeniedError, KvRefusedError, KvUnavailableError } from "../errors.ts";
 import { OVERTAKING_FACTOR, SERIES_RETRY_MS, WAITING_WRITE_BYTES } from "../policy.ts";
 import type { PendingWrites } from "./pending-writes.ts";
-import { isUnknownProcedure } from "./try-failure.ts";
+import { hasCode, isUnknownProcedure } from "./try-failure.ts";
 import { type Request, WaitingWrite } from "./waiting-write.ts";
 
 /** What the backlogs of one client share. */
@@ -31,6 +31,8 @@ export class KeyBacklog {
   private readonly order = this.waiting.keys();
   /** The write that `order` has returned last, if it did not fit into the previous call. */
   private next: WaitingWrite | undefined;
+  /** Whether the latest call was cancelled. That is no sign of an outage: in a backlog, the oldest write is always late. */
+  private wasCancelled = false;
   /** The durations of the latest two calls, or 0. */
   private durationsMs: readonly [number, number] = [0, 0];
 
@@ -70,8 +72,9 @@ export class KeyBacklog {
     const { world } = this.context;
     let wasSeries = false;
     while (this.waiting.size > 0 || wasSeries) {
-      // A series follows only a success. In an outage, its writes would have to end as uncertain one by one.
-      const allowsSeries = hasProgress && world.nowMs() >= this.context.withoutSeriesUntilMs;
+      // No series follows a failure. In an outage, its writes would have to end as uncertain one by one.
+      const allowsSeries =
+        (hasProgress || this.wasCancelled) && world.nowMs() >= this.context.withoutSeriesUntilMs;
       // Let the callers of the finished writes add their next ones. Otherwise, they would miss every second series.
       if (allowsSeries) await new Promise<void>((resolve) => world.endOfTurn(resolve));
       const beganMs = world.nowMs();
@@ -79,6 +82,7 @@ export class KeyBacklog {
       const writes = this.takeNext(allowsSeries, beganMs);
       wasSeries = writes.length > 1;
       if (writes.length === 0) break;
+      this.wasCancelled = false;
       hasProgress = await (wasSeries ? this.sendSeries(writes, beganMs) : this.sendAlone(writes[0]!));
       this.durationsMs = [this.durationsMs[1], world.nowMs() - beganMs];
     }
@@ -127,6 +131,7 @@ export class KeyBacklog {
       return true;
     } catch (error) {
       write.outcome.reject(error);
+      this.wasCancelled = hasCode(error, "ABORTED");
       return isResult(error);
     } finally {
       this.remove(write);
@@ -156,6 +161,7 @@ export class KeyBacklog {
     } catch (error) {
       if (this.noteRefusal(error)) return this.sendOneByOne(writes);
       for (const { outcome } of writes) outcome.reject(error);
+      this.wasCancelled = hasCode(error, "ABORTED");
     }
     for (const write of writes) {
       write.stopWatching();

@@ -138,6 +138,25 @@ simulated("a put that gives up in a series is uncertain, and the others succeed"
   assert.is((await last).keyVersion, 4);
 });
 
+test("a series follows a cancelled put, so that a backlog of late puts ends", async () => {
+  const { cluster, kv } = clusterWithClient(1);
+  const server = cluster.servers[0]!;
+  server.faultOf.set("KV_PUT", SILENCE);
+  const controllers = [new AbortController(), new AbortController()];
+  const late = controllers.map(({ signal }) =>
+    failureOfClass(KvCancelledError, kv.put("k", "late", { signal })),
+  );
+  const rest = Promise.all(numbers(3).map((value) => kv.put("k", value)));
+  for (const [at, controller] of controllers.entries()) {
+    await until(() => server.calls.filter((name) => name === "KV_PUT").length > at, "the put has arrived");
+    controller.abort();
+  }
+  await Promise.all([...late, rest]);
+  assert.is(server.calls.at(-1), "KV_PUT_SERIES");
+  assert.equal(await valuesOf(kv, "k"), numbers(3));
+  kv.close();
+});
+
 test("after a refusal of a series, each put gets its own verdict", async () => {
   const { cluster, kv } = clusterWithClient(1);
   cluster.servers[0]!.faultOf.set("KV_PUT_SERIES", answering(KvStatus.KV_NO_SPACE));
