@@ -12,6 +12,9 @@ import (
 // measurementTime is how long a measurement is used. Large messages cannot fill the margin within it.
 const measurementTime = 2 * time.Millisecond
 
+// goalToleranceBytes is how far a heap can stay beyond its goal, which under GOMEMLIMIT may be just the live data.
+const goalToleranceBytes = 4 << 20
+
 // freeMemory measures how much more memory the process can use, whatever holds the rest. Outside Linux, it has no limit.
 type freeMemory struct {
 	root       fs.FS
@@ -21,7 +24,9 @@ type freeMemory struct {
 	usedBytes   int64
 	// growthBytes is the memory that the heap will take before its next collection.
 	growthBytes int64
-	measuredAt  time.Time
+	// isCollectionLate is true while the heap is beyond its goal. A collection is then running, and ends by itself.
+	isCollectionLate bool
+	measuredAt       time.Time
 }
 
 func newFreeMemory(root fs.FS) freeMemory {
@@ -36,7 +41,7 @@ func newFreeMemory(root fs.FS) freeMemory {
 func (m *freeMemory) spareBytes() int64 {
 	if time.Since(m.measuredAt) >= measurementTime {
 		m.measuredAt = time.Now()
-		m.growthBytes = heapGrowthBytes()
+		m.growthBytes, m.isCollectionLate = measureHeap()
 		var size, resident, shared int64
 		text, _ := fs.ReadFile(m.root, "proc/self/statm")
 		if _, err := fmt.Sscan(string(text), &size, &resident, &shared); err == nil {
@@ -46,7 +51,7 @@ func (m *freeMemory) spareBytes() int64 {
 	return m.limitBytes - m.marginBytes - m.usedBytes
 }
 
-func heapGrowthBytes() int64 {
+func measureHeap() (growthBytes int64, isCollectionLate bool) {
 	samples := []metrics.Sample{
 		{Name: "/gc/heap/goal:bytes"},
 		{Name: "/memory/classes/heap/objects:bytes"},
@@ -56,7 +61,7 @@ func heapGrowthBytes() int64 {
 	goal, objects, free := samples[0].Value.Uint64(), samples[1].Value.Uint64(), samples[2].Value.Uint64()
 	// The goal is not a size if the collector is off.
 	if goal > math.MaxInt64/4 {
-		return 0
+		return 0, false
 	}
-	return max(0, int64(goal)-int64(objects+free))
+	return max(0, int64(goal)-int64(objects+free)), objects > goal+goalToleranceBytes
 }

@@ -180,6 +180,7 @@ func (r *messageRoom) figures() roomFigures {
 		marginBytes:       r.process.marginBytes,
 		spareBytes:        spareBytes,
 		growthBytes:       r.process.growthBytes,
+		isCollectionLate:  r.process.isCollectionLate,
 	}
 }
 

@@ -30,6 +30,7 @@ type roomFigures struct {
 	finishing []*upload
 	// The process's memory, as freeMemory describes it.
 	marginBytes, spareBytes, growthBytes int64
+	isCollectionLate                     bool
 }
 
 // roomCase is the reason why a message proceeds or waits. The first case that applies decides.
@@ -96,7 +97,9 @@ func (f roomFigures) hasMemoryToFinish(u *upload) bool {
 		}
 	}
 	if furthest == nil || furthest == u {
-		return f.spareBytes > u.receivedBytes || f.queuedBytes+f.runningBytes+f.replyBytes < f.marginBytes
+		// Waiting helps only if other messages or a running collection will free memory.
+		willBeFreed := f.isCollectionLate || f.queuedBytes+f.runningBytes+f.replyBytes >= f.marginBytes
+		return f.spareBytes > u.receivedBytes || !willBeFreed
 	}
 	if !slices.Contains(f.finishing, u) {
 		copyBytes += u.receivedBytes
