@@ -1,6 +1,7 @@
 /**
  * This folder keeps the types of a document's values (ADR 67). No other folder edits a key of marks. Start reading at
  * `MarkPlan`, the last stage of every plan. `MarkWriter` adds its edits to the transactions of their values.
+ * Tested in `test/system/behaviour/typed-model.test.ts`.
  */
 import { isUtf8 } from "node:buffer";
 import type { KvEntry } from "../../client/keys/entries.ts";
