@@ -4,6 +4,11 @@ import { LeasedKey } from "../../../src/kv/client/recipes/leased-key.ts";
 import { withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 
+/** Ends the command with a signal that `put` passes on, and that nothing else in this process listens for. */
+function stop(): void {
+  process.emit("SIGUSR2", "SIGUSR2");
+}
+
 test("ttl distinguishes an expiring key, a permanent key and a missing key", () =>
   withLocalServer(async (server) => {
     await runKvClient(server, ["put", "expiring", "1", "--ttl=1h"]);
@@ -32,10 +37,6 @@ for (const other of [undefined, "theirs"])
         if (other) await server.kv.put("k", other);
         await server.kv.leases.revoke(this.lease!);
       };
-      let stop = (): void => {};
-      const interrupt = new Promise<void>((resolve) => {
-        stop = resolve;
-      });
       const read = async (): Promise<string | undefined> => (await server.kv.get("k"))?.value.toString();
       let whileRunning: string | undefined;
       const write = async (note: string | Uint8Array): Promise<void> => {
@@ -44,7 +45,6 @@ for (const other of [undefined, "theirs"])
         stop();
       };
       await runKvClient(server, ["put", "k", "mine", "--ttl=1h", "--", "sleep", "600"], {
-        interrupt,
         stderr: { isTerminal: false, write },
       });
       assert.is(whileRunning, other ?? "mine");
@@ -61,10 +61,6 @@ test("if its key expires in a full store, put keeps the command running and wait
       await kv.changeSettings({ quotaBytes: 100 });
       await kv.leases.revoke(this.lease!);
     };
-    let stop = (): void => {};
-    const interrupt = new Promise<void>((resolve) => {
-      stop = resolve;
-    });
     const values: (string | undefined)[] = [];
     const write = async (note: string | Uint8Array): Promise<void> => {
       values.push((await kv.get("k"))?.value.toString());
@@ -72,7 +68,6 @@ test("if its key expires in a full store, put keeps the command running and wait
       else stop();
     };
     await runKvClient(server, ["put", "k", "mine", "--ttl=1h", "--", "sleep", "600"], {
-      interrupt,
       stderr: { isTerminal: false, write },
     });
     assert.equal(values, [undefined, "mine"]);
