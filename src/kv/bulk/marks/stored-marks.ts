@@ -90,7 +90,8 @@ export class StoredMarks {
   /** Returns the entries that have another mark in `other`. */
   differencesTo(other: StoredMarks): [directory: string, name: string][] {
     return [...new Set([...this.parts.keys(), ...other.parts.keys()])].flatMap((directory) => {
-      const [ours, theirs] = [this.marksOf(directory), other.marksOf(directory)];
+      const ours = this.marksOf(directory);
+      const theirs = other.marksOf(directory);
       const names = [...new Set([...ours.keys(), ...theirs.keys()])];
       return names
         .filter((name) => ours.get(name) !== theirs.get(name))
