@@ -1,5 +1,7 @@
 // test-budget-s: 90
 // test-limit-ms: 400000
+// test-priority
+// test-exclusive
 /** The short form of `npm run faults -- memory-limits`: a fixed plan in half the memory, without a gateway. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
