@@ -61,7 +61,7 @@ func (n *Namespace[T]) Cache(ctx context.Context, span Span, options CacheOption
 	}
 	state := newCacheState(cmp.Or(options.MaxBytes, defaultCacheBytes), n.decodeError)
 	state.hides = n.hides
-	feed := &cacheFeed{client: n.client, span: n.prefix.span(span), withLocks: options.WithLocks, state: state, hurry: newWakeup()}
+	feed := &cacheFeed{client: n.client, spans: []Span{n.prefix.span(span)}, withLocks: options.WithLocks, state: state, hurry: newWakeup()}
 	feed.reports.onError = options.OnError
 	feed.job.waitsForCluster = options.WaitForCluster
 	if err := feed.loadFirst(ctx); err != nil {
@@ -79,7 +79,7 @@ func (c *Cache[T]) Get(key string) (value T, _ error) {
 	if err := c.readError(); err != nil {
 		return value, err
 	}
-	if !c.feed.span.contains(storedKey) {
+	if !c.feed.spans[0].contains(storedKey) {
 		return value, fmt.Errorf("%w: the key %q is outside the cached range; pass the whole key, including the cache's prefix", ErrInvalid, key)
 	}
 	return c.namespace.valueOf(key, pair)
@@ -99,8 +99,7 @@ func (c *Cache[T]) Entries() ([]Item[T], error) {
 func (c *Cache[T]) readError() error {
 	err := c.state.err()
 	isFinishingWork := errors.Is(err, ErrClosed) && c.feed.client.open.Err() == nil
-	isFrozen := errors.Is(err, ErrOtherCluster) || errors.Is(err, ErrFutureRevision)
-	if (isFinishingWork || isFrozen) && !c.isClosed.Load() {
+	if (isFinishingWork || isRestore(err)) && !c.isClosed.Load() {
 		err = nil
 	}
 	if denial := c.feed.job.denial.Load(); err == nil && denial != nil {

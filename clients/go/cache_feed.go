@@ -3,6 +3,7 @@ package kv
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	wire "sundial.example/kv/gen/kv"
@@ -10,20 +11,25 @@ import (
 
 // cacheFeed makes the requests that load a cache and keep it up to date.
 type cacheFeed struct {
-	client    *Client
-	span      Span
+	client *Client
+	// spans do not overlap.
+	spans     []Span
 	withLocks bool
-	state     *cacheState
-	job       job
-	reports   cacheReports
+	// followsRestores makes the feed load a restored cluster, instead of ending. Such a feed cannot be hurried.
+	followsRestores bool
+	state           *cacheState
+	job             job
+	reports         cacheReports
 	// hurry requests an extra poll, because a long poll does not return for a revision that changed only other keys.
 	hurry wakeup
 }
 
 // loadFirst makes the first load.
 func (f *cacheFeed) loadFirst(ctx context.Context) error {
-	if err := checkWatchedSpan(f.span); err != nil {
-		return err
+	for _, span := range f.spans {
+		if err := checkWatchedSpan(span); err != nil {
+			return err
+		}
 	}
 	if f.job.waitsForCluster {
 		return f.loadAsJob(ctx)
@@ -35,15 +41,36 @@ func (f *cacheFeed) loadFirst(ctx context.Context) error {
 func (f *cacheFeed) start() {
 	f.job.hasSucceeded.Store(true)
 	go func() {
-		f.state.end(f.follow())
+		f.state.end(f.followClusters())
 		f.reports.ended(f.state.err())
 	}()
 	go f.pollOnRequest()
 }
 
-// follow returns the error that ends the cache.
+// followClusters returns the error that ends the cache.
+func (f *cacheFeed) followClusters() error {
+	err := f.follow()
+	owner := f.client
+	for f.followsRestores && isRestore(err) {
+		slog.Warn("the Sundial cluster was restored or replaced, so the settings are loaded again")
+		f.state.forgetCluster()
+		// The application's client stays bound to its cluster.
+		f.client = f.client.unboundCopy()
+		stop := context.AfterFunc(owner.accepting, func() { f.state.end(ErrClosed) })
+		err = f.follow()
+		stop()
+		f.client.Close()
+	}
+	return err
+}
+
+func isRestore(err error) bool {
+	return errors.Is(err, ErrOtherCluster) || errors.Is(err, ErrFutureRevision)
+}
+
+// follow returns the error after which the feed cannot continue with its client.
 func (f *cacheFeed) follow() (err error) {
-	if stateCount, _ := f.state.count(); stateCount == 0 {
+	if !f.state.hasLoaded() {
 		err = f.reload()
 	}
 	for err == nil {
@@ -78,7 +105,7 @@ func (f *cacheFeed) pollOnRequest() {
 
 func (f *cacheFeed) poll(wait time.Duration) error {
 	revision, _ := f.state.position()
-	w := watch{client: f.client, span: f.span, withLocks: f.withLocks, next: revision + 1, onFailure: f.state.markStale}
+	w := watch{client: f.client, span: f.spans[0], others: f.spans[1:], withLocks: f.withLocks, next: revision + 1, onFailure: f.state.markStale}
 	sentAt := now()
 	answer, err := w.ask(withJob(f.state.ctx, &f.job), wait)
 	if err == nil {
@@ -115,25 +142,33 @@ func (f *cacheFeed) load(ctx context.Context, outlasts bool) error {
 	}
 }
 
+// readAll reads all spans at the revision of the first page.
 func (f *cacheFeed) readAll(ctx context.Context, outlasts bool) (*cachedPairs, error) {
 	loaded := newCachedPairs()
-	args := listArgs(f.span, wire.KV_LIST_PAIRS, nil)
-	if f.withLocks {
-		WithLocks()(&args)
-	}
-	for page, err := range f.client.pages(ctx, args, outlasts) {
-		if err != nil {
-			return nil, err
+	for _, span := range f.spans {
+		args := listArgs(span, wire.KV_LIST_PAIRS, nil)
+		args.Revision = loaded.revision
+		if f.withLocks {
+			WithLocks()(&args)
 		}
-		for _, pair := range page.Pairs {
-			if !f.state.hides(pair) {
-				loaded.apply(KindPut, pair)
+		for page, err := range f.client.pages(ctx, args, outlasts) {
+			if err != nil {
+				return nil, err
 			}
+			for _, pair := range page.Pairs {
+				if !f.state.hides(pair) {
+					loaded.apply(KindPut, pair)
+				}
+			}
+			if err = loaded.requireAtMost(f.state.maxBytes); err != nil {
+				return nil, err
+			}
+			loaded.revision = page.Revision
 		}
-		if err = loaded.requireAtMost(f.state.maxBytes); err != nil {
-			return nil, err
+		// The store is still empty. A further read at revision 0 would see later writes.
+		if loaded.revision == 0 {
+			break
 		}
-		loaded.revision = page.Revision
 	}
 	return loaded, nil
 }

@@ -29,6 +29,8 @@ type cacheState struct {
 	pairs *cachedPairs
 	// stateCount counts the loads and the revisions that have changed the pairs. It is 0 until the first load.
 	stateCount uint64
+	// isLoaded is true while the pairs are those of the cluster that the feed follows.
+	isLoaded bool
 	// target is the revision at which the cache is current. After a failure, it is unreachable until a server responds.
 	target uint64
 	lag    cacheLag
@@ -112,6 +114,20 @@ func (s *cacheState) isStale() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.target == math.MaxUint64
+}
+
+func (s *cacheState) hasLoaded() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.isLoaded
+}
+
+// forgetCluster makes the next load replace the pairs, even if its revision is lower.
+func (s *cacheState) forgetCluster() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.isLoaded = false
+	s.target = math.MaxUint64
 }
 
 func (s *cacheState) markStale() {
@@ -214,9 +230,10 @@ func (s *cacheState) replace(loaded *cachedPairs) (invalid []invalidValue) {
 	s.target = loaded.revision
 	s.lag = cacheLag{}
 	s.dueAt = now() + overdueAfter
-	if loaded.revision <= s.pairs.revision && s.stateCount > 0 {
+	if loaded.revision <= s.pairs.revision && s.isLoaded {
 		return nil
 	}
+	s.isLoaded = true
 	for _, value := range invalid {
 		if valid := s.validPair(value.pair.Key); valid != nil {
 			loaded.apply(KindPut, *valid)

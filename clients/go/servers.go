@@ -43,6 +43,13 @@ func (s *server) links() []*link {
 
 func (c *Client) servers() []*server { return *c.serverList.Load() }
 
+// unboundCopy returns a new client of the same servers, including discovered ones. It is not bound to a cluster yet.
+func (c *Client) unboundCopy() *Client {
+	config := c.config
+	config.Servers = mapSlice(c.servers(), func(s *server) string { return s.Address })
+	return newClient(config, c.certs)
+}
+
 // serverAfter returns the next server in the list, or the first server if current is no longer listed.
 func serverAfter(current *server, servers []*server) *server {
 	return servers[(slices.Index(servers, current)+1)%len(servers)]

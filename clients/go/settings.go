@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	wire "sundial.example/kv/gen/kv"
 	"sundial.example/kv/internal/document"
 	"sundial.example/kv/internal/fallbackfile"
 	"sundial.example/kv/internal/fill"
@@ -23,7 +24,7 @@ type SettingsOptions struct {
 	// fails with an outage, or finds invalid settings.
 	FallbackFile string
 	// OnError is called with ErrUndecodable for each invalid change, and with the error that ends the settings, such as
-	// ErrOtherCluster after a restore, but not with ErrClosed. By default, the client logs a warning.
+	// ErrOutOfLimits, but not with ErrClosed. By default, the client logs a warning.
 	OnError func(error)
 	// MaxBytes limits the total size of the keys and values. The default is 64 MiB.
 	MaxBytes int
@@ -31,12 +32,12 @@ type SettingsOptions struct {
 	WaitForCluster bool
 }
 
-// LiveSettings is the document under a prefix, as one value that follows the store. An invalid change, an outage or a
-// denial leaves the last valid value in place. It is safe for concurrent use.
+// LiveSettings is a document as one value that follows the store, also after a restore. An invalid change, an outage or
+// a denial leaves the last valid value in place. It is safe for concurrent use.
 type LiveSettings[T any] struct {
-	prefix string
-	fill   func(map[string]any) (T, error)
-	feed   *cacheFeed
+	prefixes []string
+	fill     fill.Func[T]
+	feed     *cacheFeed
 	// file is nil if there is no fallback file.
 	file     *fallbackfile.File
 	accepted atomic.Pointer[acceptedSettings[T]]
@@ -70,24 +71,31 @@ type acceptedSettings[T any] struct {
 // Names match regardless of case, "-" and "_". If T or a type in it has a method Validate() error, it can reject a
 // value. Settings fails with ErrUndecodable if the first document is invalid.
 func (c *Client) Settings[T any](ctx context.Context, prefix string, options SettingsOptions) (*LiveSettings[T], error) {
-	if !strings.HasSuffix(prefix, "/") {
-		return nil, fmt.Errorf(`%w: the prefix of settings must end with a slash, as in "shop/"; got %q`, ErrInvalid, prefix)
+	return c.LayeredSettings[T](ctx, []string{prefix}, options)
+}
+
+// LayeredSettings is like Settings, but merges the documents of several prefixes at one revision. Later prefixes win.
+func (c *Client) LayeredSettings[T any](ctx context.Context, prefixes []string, options SettingsOptions) (*LiveSettings[T], error) {
+	prefixes = slices.Clone(prefixes)
+	spans, err := spansOfLayers(prefixes)
+	if err != nil {
+		return nil, err
 	}
 	if options.MaxBytes < 0 {
 		return nil, fmt.Errorf("%w: MaxBytes must not be negative; got %d", ErrInvalid, options.MaxBytes)
 	}
-	fillValue, err := fill.For[T](prefix)
+	fillValue, err := fill.For[T]()
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	// The type checks the whole document, and not single values.
 	state := newCacheState(cmp.Or(options.MaxBytes, defaultCacheBytes), func(Pair) error { return nil })
-	feed := &cacheFeed{client: c, span: Prefix(prefix), state: state, hurry: newWakeup()}
+	feed := &cacheFeed{client: c, spans: spans, followsRestores: true, state: state, hurry: newWakeup()}
 	feed.reports.onError = options.OnError
-	s := &LiveSettings[T]{prefix: prefix, fill: fillValue, feed: feed, unsaved: newWakeup()}
+	s := &LiveSettings[T]{prefixes: prefixes, fill: fillValue, feed: feed, unsaved: newWakeup()}
 	var saved []document.Pair
 	if options.FallbackFile != "" {
-		if s.file, saved, err = fallbackfile.Open(options.FallbackFile, prefix); err != nil {
+		if s.file, saved, err = fallbackfile.Open(options.FallbackFile, prefixes); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 		}
 	}
@@ -105,6 +113,28 @@ func (n *Namespace[V]) Settings[T any](ctx context.Context, prefix string, optio
 	return n.client.Settings[T](ctx, string(n.prefix)+prefix, options)
 }
 
+// LayeredSettings is like Client.LayeredSettings. The namespace's codec does not apply.
+func (n *Namespace[V]) LayeredSettings[T any](ctx context.Context, prefixes []string, options SettingsOptions) (*LiveSettings[T], error) {
+	whole := mapSlice(prefixes, func(prefix string) string { return string(n.prefix) + prefix })
+	return n.client.LayeredSettings[T](ctx, whole, options)
+}
+
+// spansOfLayers leaves out each prefix whose keys are also under another.
+func spansOfLayers(prefixes []string) (spans []Span, _ error) {
+	if len(prefixes) == 0 || len(prefixes) > wire.KV_SPANS_MAX {
+		return nil, fmt.Errorf("%w: a document must have between 1 and %d prefixes; got %d", ErrInvalid, wire.KV_SPANS_MAX, len(prefixes))
+	}
+	for _, prefix := range slices.Sorted(slices.Values(prefixes)) {
+		if !strings.HasSuffix(prefix, "/") {
+			return nil, fmt.Errorf(`%w: the prefix of settings must end with a slash, as in "shop/"; got %q`, ErrInvalid, prefix)
+		}
+		if len(spans) == 0 || !spans[len(spans)-1].contains(prefix) {
+			spans = append(spans, Prefix(prefix))
+		}
+	}
+	return spans, nil
+}
+
 // Value returns the last valid value, without a request. Its maps, slices and pointers are shared, so do not modify them.
 func (s *LiveSettings[T]) Value() T { return s.accepted.Load().value }
 
@@ -117,8 +147,8 @@ func (s *LiveSettings[T]) IsCurrent() bool {
 }
 
 // Values yields the current value, and then the newest value after each valid change. A slow loop skips values. The
-// loop ends without an error when ctx ends, or when the settings or their client are closed. After a restore of the
-// cluster, it ends with ErrOtherCluster, and beyond MaxBytes with ErrOutOfLimits. An error comes with the last valid value.
+// loop ends without an error when ctx ends, or when the settings or their client are closed. Beyond MaxBytes, it
+// ends with ErrOutOfLimits. An error comes with the last valid value.
 func (s *LiveSettings[T]) Values(ctx context.Context) iter.Seq2[T, error] {
 	state := s.feed.state
 	return func(yield func(T, error) bool) {
@@ -190,19 +220,19 @@ func (s *LiveSettings[T]) takeState() []document.Pair {
 	state := mapSlice(pairs, func(pair *Pair) document.Pair {
 		return document.Pair{Key: string(pair.Key), Value: string(pair.Value)}
 	})
-	slices.SortFunc(state, func(a, b document.Pair) int { return strings.Compare(a.Key, b.Key) })
+	document.Sort(state)
 	return state
 }
 
 // accept makes a state the current value, unless it is invalid.
 func (s *LiveSettings[T]) accept(state []document.Pair) error {
 	var value T
-	root, err := document.Of(s.prefix, state)
+	root, err := document.OfLayers(s.prefixes, state)
 	if err == nil {
-		value, err = s.fill(root)
+		value, err = s.fill(root, func(path string) string { return document.KeyOf(s.prefixes, state, path) })
 	}
 	if err != nil {
-		return fmt.Errorf("%w: the settings under %q are invalid: %w", ErrUndecodable, s.prefix, err)
+		return fmt.Errorf("%w: the settings under %q are invalid: %w", ErrUndecodable, strings.Join(s.prefixes, ", "), err)
 	}
 	if previous := s.accepted.Swap(&acceptedSettings[T]{value, state, make(chan struct{})}); previous != nil {
 		close(previous.replaced)

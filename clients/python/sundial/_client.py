@@ -1,6 +1,6 @@
 import os
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any, overload
 
 from ._base_client import BaseClient
@@ -93,7 +93,7 @@ class Client(BaseClient):
 
     def config[T](
         self,
-        prefix: Bytes,
+        prefix: Bytes | Sequence[Bytes],
         schema: type[T],
         *,
         fallback_file: str | os.PathLike[str] | None = None,
@@ -103,11 +103,13 @@ class Client(BaseClient):
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> LiveSettings[T]:
-        """Reads the document under a prefix, such as "shop/", into the dataclass `schema`, and follows its changes.
+        """Reads the document under a prefix, such as "shop/", into `schema`, and follows its changes.
 
-        Raises DecodeError if the document does not fit the dataclass, or if its `__post_init__` raises an exception.
+        The schema is a dataclass or a pydantic model. The documents of several prefixes are merged, and later ones win.
+
+        Raises DecodeError if the document does not fit the schema, or if its `__post_init__` raises an exception.
         After that, the last valid value stays, and `on_error` receives the DecodeError of each invalid change. It also
-        receives the error that ends the settings, such as OtherClusterError. By default, both are logged.
+        receives the error that ends the settings, such as LimitError. By default, both are logged.
 
         The client keeps the last valid settings in `fallback_file`, and starts from that file if the first load fails
         with an outage or finds invalid settings. The other options are those of `cache`.

@@ -35,8 +35,7 @@ class LiveSettings[T](SettingsHandle[T]):
     def values(self, *, timeout: float | None = None, cancel: Cancellation | None = None) -> Stream[T]:
         """Yields the current value, and then the newest value after each valid change. A slow loop skips values.
 
-        The loop ends after `cancel`, or when the settings or their client are closed. After a restore of the cluster,
-        it raises OtherClusterError.
+        The loop ends after `cancel`, or when the settings or their client are closed.
         """
         self._resume_after_fork()
         return JobStream(self._inner.values(timeout=timeout), cancel)

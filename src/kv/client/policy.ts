@@ -232,3 +232,6 @@ assertPolicy(
   FIRST_STREAK_COMMITS < EAGER_ATTEMPTS,
   "a loser does not sleep through the first streak's pause",
 );
+
+/** A continuous stream of changes is held back for at most this many of the quiet periods that end a burst. */
+export const BURST_PERIODS_MAX = 10;

@@ -24,6 +24,8 @@ export interface DocumentValue {
   /** The whole key, for messages. */
   readonly key: string;
   readonly mark: string | undefined;
+  /** The position of its prefix, if the document is merged from several. */
+  readonly layer: number;
 }
 
 /** A key and its value, as bytes or as text that is already decoded. */
@@ -50,7 +52,11 @@ const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
  * @param pairs  the keys that start with the prefix, in any order
  * @throws DocumentError
  */
-export function documentOf(prefix: Uint8Array | string, pairs: Iterable<DocumentPair>): DocumentMap {
+export function documentOf(
+  prefix: Uint8Array | string,
+  pairs: Iterable<DocumentPair>,
+  layer: number = 0,
+): DocumentMap {
   const start = textOf(prefix, prefix).length;
   const marks = new Map<string, Marks>();
   const values: [key: string, text: string][] = [];
@@ -72,9 +78,28 @@ export function documentOf(prefix: Uint8Array | string, pairs: Iterable<Document
     const parent = path.reduce((map, step) => innerMap(withStyleOf(step, map, marks), step.name), root);
     withStyleOf({ directory, name }, parent, marks);
     const isFolderKey = name === "" && text === "" && mark === undefined;
-    if (!isFolderKey) addValue(parent, name, { kind: kindOf(text, mark), text, key, mark });
+    if (!isFolderKey) addValue(parent, name, { kind: kindOf(text, mark), text, key, mark, layer });
   }
   return root;
+}
+
+/** Adds a later layer to a document. Maps are merged name by name, and any other value replaces the earlier one. */
+export function mergeInto(earlier: DocumentMap, later: DocumentMap): DocumentMap {
+  for (const [name, node] of later.entries) {
+    const existing = earlier.entries.get(name);
+    if (existing?.kind !== "map") earlier.entries.set(name, node);
+    else if (node.kind === "map") mergeInto(existing, node);
+    else if (node.kind !== "json" || node.text !== "{}") earlier.entries.set(name, node);
+  }
+  return earlier;
+}
+
+/** Yields the keys of the strings that some readers of YAML take for another type, such as `no`. */
+export function* unquotedKeys({ entries }: DocumentMap): Generator<string, void> {
+  for (const node of entries.values()) {
+    if (node.kind === "map") yield* unquotedKeys(node);
+    else if (node.kind === "string" && node.mark === "unquoted") yield node.key;
+  }
 }
 
 /**

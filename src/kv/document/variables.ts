@@ -37,6 +37,8 @@ function keepsName(name: string, mark: string | undefined): boolean {
 class Variables {
   readonly values = new Map<string, DocumentValue>();
   private readonly convention: Convention;
+  /** The variables of the items of lists. */
+  private readonly items = new Set<string>();
 
   constructor(convention: Convention) {
     this.convention = convention;
@@ -72,6 +74,7 @@ class Variables {
       );
     if (first === "{}") return;
     if (first !== "[" && first !== "{") {
+      this.items.add(variable);
       this.add(variable, { ...whole, kind: "string", text: textOfScalar(first) });
       return;
     }
@@ -86,9 +89,12 @@ class Variables {
     } while (next() === ",");
   }
 
+  /** A later layer wins under any spelling, but not against a single item, which would leave a mix of two lists. */
   private add(variable: string, value: DocumentValue): void {
-    requireUsable(variable, value, this.values.get(variable));
-    this.values.set(variable, value);
+    const other = this.values.get(variable);
+    const isOverride = other !== undefined && other.layer !== value.layer && !this.items.has(variable);
+    requireUsable(variable, value, isOverride ? undefined : other);
+    if (!isOverride || value.layer > other.layer) this.values.set(variable, value);
   }
 }
 

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -48,6 +48,9 @@ test("run starts nothing if the document or the command line is wrong", () =>
       ["run --env=good/", 2, "give a command after --"],
       ["run --env=good/ --debounce=1s --", 2, "--debounce needs --restart"],
       ["run --env=good/ --jitter=1s --", 2, "--jitter needs --restart"],
+      ["run --env=good/ --fallback-file=. --", 2, "is not a copy of settings"],
+      ["watch --prefix=good/ --prefix=same/ --", 2, "only with --format"],
+      ["watch --prefix=good/ --fallback-file=copy --", 2, "--fallback-file needs --format"],
       ["watch good/a --format=json --", 2, "--format needs --prefix"],
       ["watch --prefix=good/ --format=json --from=1 --", 2, "--from"],
       ["put k v --ttl=1h --check-interval=1s --", 2, "--check-interval needs --check"],
@@ -59,6 +62,36 @@ test("run starts nothing if the document or the command line is wrong", () =>
     }
     assert.not.ok(existsSync(file));
   }));
+
+test("run merges its prefixes, and starts from its fallback file if no server responds", async () => {
+  const directory = scratchDirectory();
+  const seen = join(directory, "seen");
+  const command = ["--", "sh", "-c", 'echo $DB_HOST $DB_PORT $MODE > "$0"', seen];
+  const args = ["run", "--env=shared/", "--env=prod/", "--env=none/", `--fallback-file=${directory}/copy`];
+  const stopped = { addresses: [] as readonly string[] };
+  await withLocalServer(async (server) => {
+    const values = {
+      "shared/db/host": "dev",
+      "shared/db/port": "1",
+      "shared/MODE": "slow",
+      "prod/DB_HOST": "db1",
+      "prod/mode": "fast",
+    };
+    for (const [key, value] of Object.entries(values)) await server.kv.put(key, value);
+    const { exitCode, stderr } = await runKvClient(server, [...args, ...command]);
+    assert.is(exitCode, 0);
+    assert.match(stderr, 'there are no keys under "none/"');
+    assert.is(readFileSync(seen, "utf8"), "db1 1 fast\n");
+    stopped.addresses = server.addresses;
+  });
+  rmSync(seen);
+  const other = await runKvClient(stopped, ["--timeout=100ms", ...args.toSpliced(2, 1), ...command]);
+  assert.equal([other.exitCode, existsSync(seen)], [3, false]);
+  const { exitCode, stderr } = await runKvClient(stopped, ["--timeout=100ms", ...args, ...command]);
+  assert.is(exitCode, 0, stderr);
+  assert.match(stderr, "is used for now");
+  assert.is(readFileSync(seen, "utf8"), "db1 1 fast\n");
+});
 
 test("control variables are recognised, and ordinary settings with similar names are not", () => {
   const controls = `LD_PRELOAD LD_AUDIT DYLD_INSERT_LIBRARIES GCONV_PATH PATH Path HOME BASH_ENV BASH_FUNC_ls IFS PS4 ENV NODE_OPTIONS

@@ -11,6 +11,7 @@ import {
   goCommand,
   lackOfGo,
   lackOfPython,
+  lackOfPythonPackage,
   lackOfPythonTools,
   PYTHON,
   pythonCommand,
@@ -102,6 +103,12 @@ testThatNeeds(lackOfPython(), "Python: threads, asyncio, signals, fork and garba
     }),
   ),
 );
+
+testThatNeeds(lackOfPythonPackage("pydantic"), "Python: settings fill a pydantic model", async () => {
+  await succeed(pythonCommand("-m", "unittest", "pydantic_models"), {
+    cwd: join(ROOT, "test/system/clients/python"),
+  });
+});
 
 testThatNeeds(lackOfGo(), "Go: contexts, errors.Is and the common jobs", () =>
   withServer((address) =>

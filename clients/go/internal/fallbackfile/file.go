@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"sundial.example/kv/internal/document"
 )
@@ -22,10 +23,14 @@ const (
 
 var errForeign = errors.New("exists, and is not a copy of settings; name a new file, which the client will write")
 
-// File is the fallback file of one prefix.
-type File struct{ path, prefix string }
+// File is the fallback file of one document.
+type File struct {
+	path     string
+	prefixes []string
+}
 
-type content struct {
+// layer is one line of the file, which has the keys under one prefix.
+type layer struct {
 	Version int         `json:"sundialSettings"`
 	Prefix  []byte      `json:"prefix"`
 	Pairs   [][2][]byte `json:"pairs"`
@@ -33,12 +38,12 @@ type content struct {
 
 // Open also returns the saved state, which is nil if there is none that can be used. It fails if the path has a file of
 // another kind.
-func Open(path, prefix string) (_ *File, saved []document.Pair, err error) {
+func Open(path string, prefixes []string) (_ *File, saved []document.Pair, err error) {
 	// The program may change its directory later.
 	if path, err = filepath.Abs(path); err != nil {
 		return nil, nil, err
 	}
-	f := &File{path, prefix}
+	f := &File{path, prefixes}
 	saved, err = f.read()
 	if errors.Is(err, errForeign) {
 		return nil, nil, fmt.Errorf("FallbackFile %s %w", path, err)
@@ -85,29 +90,47 @@ func (f *File) read() ([]document.Pair, error) {
 }
 
 func (f *File) parse(data []byte) ([]document.Pair, error) {
-	var saved content
-	// The parser's error may quote the file's content.
-	switch err := json.Unmarshal(data, &saved); {
-	case saved.Version > version:
-		return nil, errors.New("it has the format of another release")
-	case err != nil || saved.Version != version || saved.Pairs == nil:
-		return nil, errors.New("it is damaged")
-	case string(saved.Prefix) != f.prefix:
+	state := []document.Pair{}
+	var prefixes []string
+	for line := range bytes.Lines(data) {
+		var saved layer
+		// The parser's error may quote the file's content.
+		switch err := json.Unmarshal(line, &saved); {
+		case saved.Version > version:
+			return nil, errors.New("it has the format of another release")
+		case err != nil || saved.Version != version || saved.Pairs == nil:
+			return nil, errors.New("it is damaged")
+		}
+		prefixes = append(prefixes, string(saved.Prefix))
+		for _, pair := range saved.Pairs {
+			state = append(state, document.Pair{Key: string(saved.Prefix) + string(pair[0]), Value: string(pair[1])})
+		}
+	}
+	if !slices.Equal(prefixes, f.prefixes) {
 		return nil, errors.New("it has the settings of another prefix")
 	}
-	state := make([]document.Pair, len(saved.Pairs))
-	for index, pair := range saved.Pairs {
-		state[index] = document.Pair{Key: f.prefix + string(pair[0]), Value: string(pair[1])}
+	// A key is on several lines if one prefix is inside another.
+	document.Sort(state)
+	return slices.Compact(state), nil
+}
+
+func (f *File) encode(state []document.Pair) (data []byte, _ error) {
+	for _, prefix := range f.prefixes {
+		saved := layer{Version: version, Prefix: []byte(prefix)}
+		for _, pair := range document.Under(prefix, state) {
+			saved.Pairs = append(saved.Pairs, [2][]byte{[]byte(pair.Key[len(prefix):]), []byte(pair.Value)})
+		}
+		line, err := json.Marshal(saved)
+		if err != nil {
+			return nil, err
+		}
+		data = append(append(data, line...), '\n')
 	}
-	return state, nil
+	return data, nil
 }
 
 func (f *File) write(state []document.Pair) error {
-	saved := content{version, []byte(f.prefix), make([][2][]byte, len(state))}
-	for index, pair := range state {
-		saved.Pairs[index] = [2][]byte{[]byte(pair.Key[len(f.prefix):]), []byte(pair.Value)}
-	}
-	data, err := json.Marshal(saved)
+	data, err := f.encode(state)
 	if err != nil {
 		return err
 	}
@@ -119,7 +142,7 @@ func (f *File) write(state []document.Pair) error {
 	if err != nil {
 		return err
 	}
-	_, err = unfinished.Write(append(data, '\n'))
+	_, err = unfinished.Write(data)
 	if err = errors.Join(err, unfinished.Sync(), unfinished.Close()); err == nil {
 		err = os.Rename(unfinished.Name(), f.path)
 	}

@@ -39,7 +39,7 @@ func below(step string, problems []problem) []problem {
 
 // Mismatch lists the places where a document does not fit its type.
 type Mismatch struct {
-	prefix   string
+	keyOf    func(path string) string
 	problems []problem
 }
 
@@ -61,7 +61,7 @@ func (m *Mismatch) Unwrap() (causes []error) {
 func (m *Mismatch) describe(withCauses bool) string {
 	var lines []string
 	for _, problem := range m.problems[:min(len(m.problems), maxProblemsShown)] {
-		line := fmt.Sprintf("%q %s", m.prefix+strings.TrimPrefix(problem.path, "/"), problem.text)
+		line := fmt.Sprintf("%q %s", m.keyOf(strings.TrimPrefix(problem.path, "/")), problem.text)
 		if withCauses && problem.cause != nil {
 			line += ": " + problem.cause.Error()
 		}
@@ -73,18 +73,20 @@ func (m *Mismatch) describe(withCauses bool) string {
 	return strings.Join(lines, "; ")
 }
 
-// For returns the function that makes a T from the document under a prefix. It fails if T has a part that no document
-// can fill.
-func For[T any](prefix string) (func(root map[string]any) (T, error), error) {
+// Func makes a T from a document. For its errors, keyOf adds the prefix to a path such as "db/hosts[0]".
+type Func[T any] func(root map[string]any, keyOf func(path string) string) (T, error)
+
+// For fails if T has a part that no document can fill.
+func For[T any]() (Func[T], error) {
 	c := compiler{fillers: map[reflect.Type]filler{}}
 	fill := c.compile(reflect.TypeFor[T](), "the type of the settings")
 	if err := c.check(); err != nil {
 		return nil, err
 	}
-	return func(root map[string]any) (T, error) {
+	return func(root map[string]any, keyOf func(string) string) (T, error) {
 		var value, zero T
 		if problems := fill(reflect.ValueOf(&value).Elem(), root); problems != nil {
-			return zero, &Mismatch{prefix, problems}
+			return zero, &Mismatch{keyOf, problems}
 		}
 		return value, nil
 	}, nil

@@ -18,11 +18,11 @@ import (
 
 // from fills a field from the key app/value, which has this text.
 func from[T any](text string) (T, error) {
-	fill, err := For[struct{ Value T }]("app/")
+	fill, err := For[struct{ Value T }]()
 	if err != nil {
 		panic(err)
 	}
-	filled, err := fill(map[string]any{"value": document.Value{Node: document.Typed(text, ""), Text: text}})
+	filled, err := fill(map[string]any{"value": document.Value{Node: document.Typed(text, ""), Text: text}}, func(path string) string { return "app/" + path })
 	return filled.Value, err
 }
 
@@ -156,10 +156,10 @@ func TestWrongDeclarationIsRejectedBeforeAnyDocument(t *testing.T) {
 	type wrongDefault struct {
 		Port uint8 `default:"http"`
 	}
-	if _, err := For[unsupported](""); !strings.HasPrefix(fmt.Sprint(err), "unsupported.Done contains a chan bool") {
+	if _, err := For[unsupported](); !strings.HasPrefix(fmt.Sprint(err), "unsupported.Done contains a chan bool") {
 		t.Error(err)
 	}
-	if _, err := For[wrongDefault](""); fmt.Sprint(err) != "the default of wrongDefault.Port must be an integer between 0 and 255" {
+	if _, err := For[wrongDefault](); fmt.Sprint(err) != "the default of wrongDefault.Port must be an integer between 0 and 255" {
 		t.Error(err)
 	}
 }

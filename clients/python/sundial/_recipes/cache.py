@@ -1,6 +1,7 @@
 """A local copy of a key range (section 13)."""
 
 import copy
+import dataclasses
 import itertools
 import logging
 import math
@@ -13,6 +14,7 @@ from typing import Any
 from .._core.engine import Engine, Operation
 from .._core.holds import lease_clock
 from .._core.lists import Listing
+from .._core.own_locks import OwnLocks
 from .._core.watch import poll
 from .._errors import ClosedError, CompactedError, DecodeError, Error, LimitError, RefusedError, WaitTimeoutError
 from .._keys import Bytes, Span, contains
@@ -31,6 +33,7 @@ _CATCH_UP_INTERVAL = 0.05
 _RESUME_WAIT = 2
 #: A cache applies a backlog of this many bytes more than its own size, because a reload merges revisions.
 _SLACK_BYTES = 4 << 20
+_RESTORED = ("OTHER_CLUSTER", "FUTURE_REVISION")
 
 #: None marks a key that is being deleted.
 Pairs = dict[bytes, kv.KvPair | None]
@@ -77,17 +80,19 @@ class CacheFeed(Service):
         self,
         engine: Engine,
         scope: Scope[Any],
-        span: Span,
+        spans: Sequence[Span],
         max_bytes: int,
         on_error: OnError | None,
         *,
         with_locks: bool,
+        follows_restores: bool = False,
     ) -> None:
+        """The spans must not overlap."""
         if not max_bytes > 0:
             raise ValueError(f"max_bytes must be greater than 0; got {max_bytes}")
-        if span.end and span.start >= span.end:
+        if any(span.end and span.start >= span.end for span in spans):
             raise ValueError("the end of the span must come after its start")
-        super().__init__(engine, f"the cache of {span!r}")
+        super().__init__(engine, f"the cache of {', '.join(map(repr, spans))}")
         self.pairs: Pairs = {}
         self.revision = 0
         #: Counts the loads and the revisions that have changed the pairs. It is 0 until the first load.
@@ -102,7 +107,10 @@ class CacheFeed(Service):
         self._revision_mutex = threading.Lock()
         self._scope = scope
         self._on_error = on_error
-        self.span = span
+        self.spans = spans
+        self._follows_restores = follows_restores
+        #: True until the pairs are those of the cluster that the feed follows.
+        self._needs_load = True
         self._with_locks = with_locks
         self._bytes = 0
         self._max_bytes = max_bytes
@@ -124,7 +132,7 @@ class CacheFeed(Service):
     def end(self, error: Error) -> None:
         if self.is_running:
             self._was_stopped_by_client = isinstance(error, ClosedError) and "wait" in self.engine.stopped_kinds
-            self._is_frozen = error.code in ("OTHER_CLUSTER", "FUTURE_REVISION")
+            self._is_frozen = error.code in _RESTORED
         super().end(error)
 
     async def close(self) -> None:
@@ -148,12 +156,21 @@ class CacheFeed(Service):
 
     def resumed_on(self, engine: Engine) -> CacheFeed:
         """Returns a feed for a forked child, which continues at this feed's revision."""
-        feed = CacheFeed(engine, self._scope, self.span, self._max_bytes, self._on_error, with_locks=self._with_locks)
+        feed = CacheFeed(
+            engine,
+            self._scope,
+            self.spans,
+            self._max_bytes,
+            self._on_error,
+            with_locks=self._with_locks,
+            follows_restores=self._follows_restores,
+        )
         # The fork may have interrupted `_apply`. Applying that revision again does no harm.
         feed.pairs = {key: pair for key, pair in self.pairs.items() if pair is not None}
         feed._bytes = sum(map(_size, feed.pairs.values()))
         feed.revision = self.revision
         feed.state_count = self.state_count
+        feed._needs_load = self._needs_load
         feed.job.denial = self.job.denial
         feed.start_following()
         return feed
@@ -199,14 +216,33 @@ class CacheFeed(Service):
             self._is_hurrying = False
 
     async def _follow(self, operation: Operation) -> None:
+        await self._follow_until_restore(operation)
+        while True:
+            _logger.warning("the cluster was restored or replaced, so %s is loaded again", self.description)
+            # The client's own engine stays bound to its cluster.
+            engine = Engine(dataclasses.replace(self.engine.cluster, id=0), OwnLocks())
+            try:
+                with Operation(engine, "wait", math.inf) as unbound, self.joined_by(unbound):
+                    unbound.is_background = True
+                    await self._follow_until_restore(unbound)
+            finally:
+                await engine.close()
+
+    async def _follow_until_restore(self, operation: Operation) -> None:
         def poll_once() -> Awaitable[bool]:
             return self._poll(operation, self._poll_time())
 
         operation.on_failure = self._fall_behind
-        while True:
-            if self.state_count == 0 or not await self.job.retry(operation, poll_once):
-                self._fall_behind()
-                await self.job.retry(operation, lambda: self._load(operation))
+        try:
+            while True:
+                if self._needs_load or not await self.job.retry(operation, poll_once):
+                    self._fall_behind()
+                    await self.job.retry(operation, lambda: self._load(operation))
+        except Error as error:
+            if not self._follows_restores or error.code not in _RESTORED:
+                raise
+        self._fall_behind()
+        self._needs_load = True
 
     def _poll_time(self) -> float:
         # The rest of a backlog may change only other keys, for which a long poll would not return. After a failure or
@@ -220,7 +256,7 @@ class CacheFeed(Service):
         """Applies the next changes, and returns False if the cache must be reloaded. Polls may overlap."""
         sent_at = lease_clock()
         try:
-            header, polled = await poll(operation, self.span, self.revision + 1, wait, with_locks=self._with_locks)
+            header, polled = await poll(operation, self.spans, self.revision + 1, wait, with_locks=self._with_locks)
         except RefusedError as error:
             # A gateway returns TOO_LARGE for a revision whose changes do not fit in one response.
             if error.code in ("COMPACTED", "TOO_LARGE"):
@@ -261,26 +297,33 @@ class CacheFeed(Service):
         operation.require_running()
         changed: Pairs = {key: None for key in self.pairs if key not in loaded}
         changed.update((key, pair) for key, pair in loaded.items() if pair != self.pairs.get(key))
-        if revision > self.revision or self.state_count == 0:
+        if revision > self.revision or self._needs_load:
             self._report_invalid(self._apply_valid(revision, changed, invalid))
+        self._needs_load = False
         self.target_revision = revision
         self._response_due = lease_clock() + _OVERDUE_AFTER
         self.lag = _Lag()
 
     async def _read_all(self, operation: Operation) -> tuple[int, Pairs, Invalid]:
-        listing = Listing(self.span, kv.KvListWhat.KV_LIST_PAIRS, with_locks=self._with_locks)
+        """Reads all spans at the revision of the first page."""
         loaded: Pairs = {}
         invalid: Invalid = []
-        size = 0
-        while not listing.is_done:
-            [page] = await listing.fetch(operation)
-            operation.restart_timeout()
-            pairs = list(filter(self._scope.shows, page.pairs))
-            size += sum(map(_size, pairs))
-            self._require_room(size)
-            loaded.update((pair.key, pair) for pair in pairs)
-            invalid += self._find_invalid(pairs)
-        return page.revision, loaded, invalid
+        size = revision = 0
+        for span in self.spans:
+            listing = Listing(span, kv.KvListWhat.KV_LIST_PAIRS, revision=revision, with_locks=self._with_locks)
+            while not listing.is_done:
+                [page] = await listing.fetch(operation)
+                operation.restart_timeout()
+                pairs = list(filter(self._scope.shows, page.pairs))
+                size += sum(map(_size, pairs))
+                self._require_room(size)
+                loaded.update((pair.key, pair) for pair in pairs)
+                invalid += self._find_invalid(pairs)
+                revision = page.revision
+            # The store is still empty. A further read at revision 0 would see later writes.
+            if revision == 0:
+                break
+        return revision, loaded, invalid
 
     def _find_invalid(self, pairs: Iterable[kv.KvPair | None]) -> Invalid:
         return [(pair, error) for pair in pairs if pair and (error := self._scope.decode_error(pair))]
@@ -382,7 +425,7 @@ class CacheHandle[V](ABC):
         feed = self._feed
         pair = feed.pairs.get(stored_key)
         feed.require_readable()
-        if pair is None and not contains(feed.span, stored_key):
+        if pair is None and not contains(feed.spans[0], stored_key):
             raise ValueError(
                 f"the key {key!r} is outside the cached range; pass the whole key, including the cache's prefix"
             )

@@ -9,13 +9,13 @@ import stat
 import sys
 import tempfile
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent import futures
 from pathlib import Path
 
 from .._background import hidden_loop
 
-#: The whole keys under a prefix, in key order, with their values.
+#: The whole keys under the prefixes of a document, in key order, with their values.
 type State = dict[bytes, bytes]
 
 _MARKER = b'{"sundialSettings":'
@@ -29,12 +29,12 @@ class _UnusableError(Exception):
 
 
 class FallbackFile:
-    def __init__(self, path: str | os.PathLike[str], prefix: bytes) -> None:
+    def __init__(self, path: str | os.PathLike[str], prefixes: Sequence[bytes]) -> None:
         if not os.fspath(path):
             raise ValueError("fallback_file is empty; give a path, or leave it out")
         # The program may change its directory later.
         self._path = Path(path).absolute()
-        self._prefix = prefix
+        self._prefixes = list(prefixes)
 
     async def read(self) -> State | None:
         """Returns None if there is no usable state. Raises ValueError if the path has a file of another kind."""
@@ -78,29 +78,42 @@ class FallbackFile:
 
     def _parse(self, content: bytes) -> State:
         try:
-            saved = json.loads(content)
-            if saved["sundialSettings"] != _VERSION:
+            layers = [json.loads(line) for line in content.splitlines()]
+            if any(layer["sundialSettings"] != _VERSION for layer in layers):
                 raise _UnusableError("it has the format of another release")
-            if _decoded(saved["prefix"]) != self._prefix:
+            if [_decoded(layer["prefix"]) for layer in layers] != self._prefixes:
                 raise _UnusableError("it has the settings of another prefix")
-            return {self._prefix + _decoded(key): _decoded(value) for key, value in saved["pairs"]}
+            pairs = (
+                (prefix + _decoded(key), _decoded(value))
+                for prefix, layer in zip(self._prefixes, layers, strict=True)
+                for key, value in layer["pairs"]
+            )
+            return dict(sorted(pairs))
         except ValueError, TypeError, KeyError:
             raise _UnusableError("it is damaged") from None
 
     def _write(self, state: State) -> None:
-        pairs = [(_encoded(key.removeprefix(self._prefix)), _encoded(value)) for key, value in state.items()]
-        saved = {"sundialSettings": _VERSION, "prefix": _encoded(self._prefix), "pairs": pairs}
         self._path.parent.mkdir(0o700, parents=True, exist_ok=True, parent_mode=0o700)
         descriptor, unfinished = tempfile.mkstemp(".tmp", f"{self._path.name}.", self._path.parent)
         try:
             with open(descriptor, "wb") as file:
-                file.write(json.dumps(saved, separators=(",", ":")).encode() + b"\n")
+                file.writelines(_line(prefix, state) for prefix in self._prefixes)
                 file.flush()
                 os.fsync(descriptor)
             os.replace(unfinished, self._path)
         except OSError:
             os.unlink(unfinished)
             raise
+
+
+def part_under(prefix: bytes, state: State) -> State:
+    return {key: value for key, value in state.items() if key.startswith(prefix)}
+
+
+def _line(prefix: bytes, state: State) -> bytes:
+    pairs = [(_encoded(key.removeprefix(prefix)), _encoded(value)) for key, value in part_under(prefix, state).items()]
+    layer = {"sundialSettings": _VERSION, "prefix": _encoded(prefix), "pairs": pairs}
+    return json.dumps(layer, separators=(",", ":")).encode() + b"\n"
 
 
 def _encoded(data: bytes) -> str:

@@ -230,7 +230,7 @@ class RegisteredKey(Service):
         def poll_once() -> Awaitable[tuple[kv.KvHeader, kv.KvWatchOk]]:
             wait = max(0, min(_POLL_TIME, deadline - time.monotonic()))
             operation.deadline = time.monotonic() + wait + operation.timeout
-            return poll(operation, Span.key(self._key), self._revision + 1, wait, with_locks=True)
+            return poll(operation, [Span.key(self._key)], self._revision + 1, wait, with_locks=True)
 
         while time.monotonic() < deadline:
             try:

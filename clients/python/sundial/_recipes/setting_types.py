@@ -8,15 +8,16 @@ import typing
 from collections import abc
 from collections.abc import Callable, Iterable
 from dataclasses import MISSING
-from typing import Any, Literal, NamedTuple
+from typing import Any, Literal
 
 from .document import Node, Number, Value, typed
+from .setting_models import is_model, model_filler
+from .setting_problems import Mismatch, mismatch_of
 from .setting_scalars import SCALARS, Scalar, choice_of, folded, is_integer_literal
 
 #: Returns the value for a node other than a `Value`, or raises Mismatch.
 type Filler = Callable[[Node], Any]
 
-_PROBLEMS_SHOWN_MAX = 10
 #: For each dataclass, the number of different sets of names whose matching fields are remembered.
 _NAME_SETS_MAX = 16
 _COLLECTIONS: dict[object, Callable[[list[Any]], object]] = {
@@ -27,38 +28,6 @@ _COLLECTIONS: dict[object, Callable[[list[Any]], object]] = {
     abc.Sequence: tuple,
     abc.Set: frozenset,
 }
-
-
-class _Problem(NamedTuple):
-    #: It has the form `/db/hosts[0]`.
-    path: str
-    text: str
-    #: The message of the application's own validation, which may quote a value.
-    detail: str = ""
-
-
-class Mismatch(Exception):
-    """Lists the places where a document does not fit its type."""
-
-    def __init__(self, problems: list[_Problem]) -> None:
-        self.problems = problems
-
-    def describe(self, prefix: str, *, with_details: bool) -> str:
-        lines = [
-            f"{prefix + path.removeprefix('/')!r} {text}" + (f": {detail}" if with_details and detail else "")
-            for path, text, detail in self.problems[:_PROBLEMS_SHOWN_MAX]
-        ]
-        if (hidden := len(self.problems) - len(lines)) > 0:
-            lines.append(f"and {hidden} more")
-        return "; ".join(lines)
-
-    def below(self, name: str | int) -> list[_Problem]:
-        step = f"[{name}]" if isinstance(name, int) else f"/{name}"
-        return [_Problem(step + path, text, detail) for path, text, detail in self.problems]
-
-
-def _mismatch(text: str, detail: str = "") -> Mismatch:
-    return Mismatch([_Problem("", text, detail)])
 
 
 def filler_for(schema: object) -> Filler:
@@ -85,6 +54,8 @@ class _Compiler:
             return self._once(hint, lambda: self.compile(hint.__value__, where))
         if isinstance(hint, type) and dataclasses.is_dataclass(hint):
             return self._once(hint, lambda: _dataclass(hint, self._fields(hint)))
+        if is_model(hint):
+            return model_filler(hint, _plain)
         if origin is types.UnionType:
             fill = _first_match([self.compile(member, where) for member in arguments if member is not types.NoneType])
             return _optional(fill) if types.NoneType in arguments else fill
@@ -121,7 +92,7 @@ class _Compiler:
                 exact_name=field.metadata.get("name"),
                 fill=self.compile(hints[field.name], f"{cls.__name__}.{field.name}"),
                 has_default=field.default is not MISSING or field.default_factory is not MISSING,
-                is_section=dataclasses.is_dataclass(hints[field.name]),
+                is_section=dataclasses.is_dataclass(hints[field.name]) or is_model(hints[field.name]),
             )
             for field in dataclasses.fields(cls)
             if field.init
@@ -166,7 +137,7 @@ class _Field:
     def value_from(self, members: dict[str, Node], names: list[str]) -> object:
         """Takes the member that has one of these names. Returns MISSING if the field's default applies."""
         if len(names) > 1:
-            raise _mismatch(f"is also set as {', '.join(map(repr, names[1:]))}")
+            raise mismatch_of(f"is also set as {', '.join(map(repr, names[1:]))}")
         if not names and self.has_default:
             return MISSING
         node = members[names[0]] if names else None
@@ -178,7 +149,7 @@ class _Field:
             if self.has_default:
                 return MISSING
             if not self.is_section:
-                raise _mismatch("must not be null" if names else "is missing") from None
+                raise mismatch_of("must not be null" if names else "is missing") from None
         return self.fill({})
 
 
@@ -205,20 +176,20 @@ def _dataclass(cls: type[Any], fields: list[_Field]) -> Filler:
         try:
             return cls(**values)
         except Exception as error:
-            raise _mismatch(f"is rejected by {cls.__name__}", str(error) or type(error).__name__) from None
+            raise mismatch_of(f"is rejected by {cls.__name__}", str(error) or type(error).__name__) from None
 
     return fill
 
 
 def _members(node: Node) -> dict[str, Node]:
     if not isinstance(node, dict):
-        raise _mismatch("must be a map")
+        raise mismatch_of("must be a map")
     return node
 
 
 def _items(node: Node) -> list[Node]:
     if not isinstance(node, list):
-        raise _mismatch("must be a list")
+        raise mismatch_of("must be a list")
     return node
 
 
@@ -241,7 +212,7 @@ def _collection(build: Callable[[list[Any]], object], fill_item: Filler) -> Fill
         try:
             return build(items)
         except TypeError:
-            raise _mismatch("has an item that a set cannot hold") from None
+            raise mismatch_of("has an item that a set cannot hold") from None
 
     return fill
 
@@ -250,7 +221,7 @@ def _fixed_tuple(fillers: list[Filler]) -> Filler:
     def fill(node: Node) -> object:
         items = _items(node)
         if len(items) != len(fillers):
-            raise _mismatch(f"must be a list of {len(fillers)} items")
+            raise mismatch_of(f"must be a list of {len(fillers)} items")
         return tuple(_fill_items(zip(fillers, items, strict=True)))
 
     return fill
@@ -272,7 +243,7 @@ def _map(fill_key: Filler | None, fill_value: Filler) -> Filler:
         if problems:
             raise Mismatch(problems)
         if len(filled) < len(members):
-            raise _mismatch("has two names for the same key")
+            raise mismatch_of("has two names for the same key")
         return filled
 
     return fill
@@ -286,7 +257,7 @@ def _scalar(scalar: Scalar) -> Filler:
             except ValueError, ArithmeticError:
                 # The exception's message may quote the value.
                 pass
-        raise _mismatch(f"must be {scalar.description}")
+        raise mismatch_of(f"must be {scalar.description}")
 
     return fill
 

@@ -1,18 +1,25 @@
 """Live settings: the document under a prefix as one value that follows the store (section 21)."""
 
+import functools
 import logging
+import re
 from abc import ABC, abstractmethod
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from .._core.engine import Engine, Operation
 from .._core.source import Source
 from .._errors import DecodeError, Error, is_outage
 from .._keys import Span
+from ..gen.kv import KV_SPANS_MAX
 from .cache import CacheFeed, OnError
-from .document import DocumentError, Documents
-from .fallback_file import FallbackFile, State
+from .document import DocumentError, Documents, Node, merged
+from .fallback_file import FallbackFile, State, part_under
 from .scope import WHOLE_STORE
-from .setting_types import Mismatch, filler_for
+from .setting_problems import Mismatch
+from .setting_types import filler_for
+
+_END_OF_NAME = re.compile(r"[/\[]|\Z")
 
 _logger = logging.getLogger("sundial")
 
@@ -30,6 +37,23 @@ class _Invalid:
     summary: str
 
 
+def _text(key: bytes) -> str:
+    return key.decode(errors="backslashreplace")
+
+
+def _spans_of(prefixes: Sequence[bytes]) -> list[Span]:
+    """Leaves out each prefix whose keys are also under another."""
+    if not 1 <= len(prefixes) <= KV_SPANS_MAX:
+        raise ValueError(f"a document must have between 1 and {KV_SPANS_MAX} prefixes; got {len(prefixes)}")
+    outermost: list[bytes] = []
+    for prefix in sorted(prefixes):
+        if not prefix.endswith(b"/"):
+            raise ValueError(f"the prefix of settings must end with a slash, as in 'shop/'; got {prefix!r}")
+        if not outermost or not prefix.startswith(outermost[-1]):
+            outermost.append(prefix)
+    return [Span.prefix(prefix) for prefix in outermost]
+
+
 class SettingsFeed[T]:
     """Examines each state of a cache, and keeps the last valid one. Other threads read it without a mutex."""
 
@@ -38,17 +62,16 @@ class SettingsFeed[T]:
     def __init__(
         self,
         engine: Engine,
-        prefix: bytes,
+        prefixes: Sequence[bytes],
         schema: type[T],
         file: FallbackFile | None,
         max_bytes: int,
         on_error: OnError | None,
     ) -> None:
-        if not prefix.endswith(b"/"):
-            raise ValueError(f"the prefix of settings must end with a slash, as in 'shop/'; got {prefix!r}")
-        self.cache = CacheFeed(engine, WHOLE_STORE, Span.prefix(prefix), max_bytes, on_error, with_locks=False)
-        self._prefix = prefix
-        self._documents = Documents(prefix)
+        spans = _spans_of(prefixes)
+        self.cache = CacheFeed(engine, WHOLE_STORE, spans, max_bytes, on_error, with_locks=False, follows_restores=True)
+        self._prefixes = prefixes
+        self._layers = [Documents(prefix) for prefix in prefixes]
         self._fill = filler_for(schema)
         self._file = file
         self._on_error = on_error
@@ -95,7 +118,7 @@ class SettingsFeed[T]:
         """Continues in a forked child."""
         self.cache = self.cache.resumed_on(engine)
         # The fork may have interrupted an examination.
-        self._documents = Documents(self._prefix)
+        self._layers = [Documents(prefix) for prefix in self._prefixes]
         self._examined = None
         self._examined_count = 0
         self.cache.start(self._examine_changes)
@@ -145,17 +168,32 @@ class SettingsFeed[T]:
         self._examined = state
 
     def _read(self, state: State) -> _Valid[T] | _Invalid:
-        prefix = self._prefix.decode(errors="backslashreplace")
         try:
-            return _Valid(self._fill(self._documents.of(state)), state)
+            return _Valid(self._fill(self._document_of(state)), state)
         except Mismatch as mismatch:
-            summary = mismatch.describe(prefix, with_details=False)
-            reason = mismatch.describe(prefix, with_details=True)
+            summary = mismatch.describe(lambda path: self._key_of(path, state), with_details=False)
+            reason = mismatch.describe(lambda path: self._key_of(path, state), with_details=True)
         except DocumentError as error:
             summary = reason = str(error)
         except RecursionError:
             summary = reason = "a value is nested too deeply"
-        return _Invalid(DecodeError(f"the settings under {prefix!r} are invalid: {reason}"), summary)
+        prefixes = ", ".join(repr(_text(prefix)) for prefix in self._prefixes)
+        return _Invalid(DecodeError(f"the settings under {prefixes} are invalid: {reason}"), summary)
+
+    def _document_of(self, state: State) -> dict[str, Node]:
+        if len(self._layers) == 1:
+            return self._layers[0].of(state)
+        layers = zip(self._prefixes, self._layers, strict=True)
+        return functools.reduce(merged, (layer.of(part_under(prefix, state)) for prefix, layer in layers))
+
+    def _key_of(self, path: str, state: State) -> str:
+        """Puts a path under the last prefix that has a value for it, or else under the last prefix."""
+        ends = [match.start() for match in _END_OF_NAME.finditer(path)]
+        for prefix in reversed(self._prefixes):
+            # An empty map supplies no value.
+            if any(state.get(prefix + path[:end].encode(errors="replace"), b"{}") != b"{}" for end in ends):
+                return _text(prefix) + path
+        return _text(self._prefixes[-1]) + path
 
     def _report(self, invalid: _Invalid) -> None:
         if self._on_error is not None:

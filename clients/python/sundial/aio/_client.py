@@ -1,6 +1,6 @@
 import asyncio
 import os
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, overload
 
 from .._keys import EVERYTHING, Bytes, Span, to_bytes
@@ -67,7 +67,7 @@ class Client(BaseClient):
 
     def config[T](
         self,
-        prefix: Bytes,
+        prefix: Bytes | Sequence[Bytes],
         schema: type[T],
         *,
         fallback_file: str | os.PathLike[str] | None = None,
@@ -76,7 +76,7 @@ class Client(BaseClient):
         wait_for_cluster: bool = False,
         timeout: float | None = None,
     ) -> Acquisition[LiveSettings[T]]:
-        """Reads the document under a prefix into a dataclass, and follows it. Use it with `async with` or `await`."""
+        """Reads a document into a dataclass or pydantic model, and follows it. Use it with `async with` or `await`."""
         return self.namespace("").config(
             prefix,
             schema,

@@ -40,7 +40,7 @@ class LiveSettings[T](SettingsHandle[T]):
     def values(self, *, timeout: float | None = None) -> Stream[T]:
         """Yields the current value, and then the newest value after each valid change. A slow loop skips values.
 
-        The loop ends when the settings or their client are closed. After a restore, it raises OtherClusterError.
+        The loop ends when the settings or their client are closed.
         """
         return _ValueStream(self._resumed_engine, Values(self._feed), timeout)
 

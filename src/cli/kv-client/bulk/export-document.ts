@@ -2,9 +2,9 @@
 import { readFile } from "node:fs/promises";
 import type { Export } from "../../../kv/bulk/changes/export.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
-import { type DocumentMap, documentOf } from "../../../kv/document/document.ts";
+import { documentOf, unquotedKeys } from "../../../kv/document/document.ts";
 import { DocumentError } from "../../../kv/document/document-error.ts";
-import type { ConfigFormat } from "../../../kv/formats/config/config-file.ts";
+import type { WrittenFormat } from "../../../kv/formats/config/config-file.ts";
 import { hasWrittenForm, textOfDocument } from "../../../kv/formats/config/config-writer.ts";
 import type { EnvOptions } from "../../../kv/formats/config/env-writer.ts";
 import { FILE_BYTES_MAX } from "../../../kv/formats/config/limits.ts";
@@ -15,7 +15,7 @@ import { rejection } from "./explain.ts";
 export async function isDocumentExport(
   file: string,
   size: number,
-  format: ConfigFormat,
+  format: WrittenFormat,
   options: EnvOptions,
 ): Promise<boolean> {
   return size <= FILE_BYTES_MAX && hasWrittenForm(await readFile(file), format, options);
@@ -25,7 +25,7 @@ export async function isDocumentExport(
 export async function documentText(
   { range: { prefix }, findings }: Export,
   entries: readonly KvEntry[],
-  format: ConfigFormat,
+  format: WrittenFormat,
   options: EnvOptions,
 ): Promise<string> {
   try {
@@ -41,12 +41,5 @@ export async function documentText(
     return await textOfDocument(document, format, options);
   } catch (error) {
     throw error instanceof DocumentError ? rejection(error.message) : error;
-  }
-}
-
-function* unquotedKeys({ entries }: DocumentMap): Generator<string, void> {
-  for (const node of entries.values()) {
-    if (node.kind === "map") yield* unquotedKeys(node);
-    else if (node.kind === "string" && node.mark === "unquoted") yield node.key;
   }
 }

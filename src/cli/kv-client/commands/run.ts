@@ -1,20 +1,23 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import { durationText } from "../../../base/duration.ts";
+import { partUnder } from "../../../kv/client/recipes/document-state.ts";
 import type { ConventionName } from "../../../kv/document/conventions.ts";
+import { quoteKey } from "../../../kv/document/document-error.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";
 import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
 import type { JobEnd, JobRunner } from "../../job/job-runner.ts";
 import { typedWords } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { type Environment, type EnvironmentOptions, environmentOf } from "../job/document-environment.ts";
+import { type FollowedDocument, followDocument, parseDocumentPrefix } from "../job/followed-document.ts";
 import { requireOneCluster } from "../job/job-cluster.ts";
-import { type PrefixState, parseDocumentPrefix, prefixStates } from "../job/prefix-states.ts";
 import { jobRunnerFor } from "../job/run-job.ts";
 
 export interface RunOptions {
-  /** The prefix of the document. */
-  readonly env?: string;
+  /** The prefixes of the document. Later ones win. */
+  readonly env?: readonly string[];
+  readonly fallbackFile?: string;
   readonly convention?: ConventionName;
   readonly allow?: readonly string[];
   readonly omit?: readonly string[];
@@ -39,21 +42,30 @@ export async function run(
   const wanted = checked(context, command, options, typed);
   await requireOneCluster(context);
   const runner = jobRunnerFor(context, command);
-  const over = new AbortController();
+  let followed: FollowedDocument<Environment> | undefined;
   try {
-    const states = prefixStates(context, wanted.prefix, {
+    followed = await followDocument(context, {
+      prefixes: wanted.prefixes,
+      fallbackFile: options.fallbackFile,
       debounceMs: options.debounce,
-      signal: over.signal,
+      waitsForValid: false,
+      convert: (document) => environmentOf(document, wanted),
+      describeInvalid: (revision) =>
+        `revision ${revision} is not applied, and the command keeps its variables`,
     });
-    const { value: first } = (await context.io.orInterrupted(states.next())) ?? {};
-    if (first === undefined) throw new CommandEnd(EXIT_INTERRUPTED);
-    const program = new Program(context, runner, environmentOf(first.pairs, wanted), options.jitter ?? 0);
-    if (options.restart === true) void program.follow(states, wanted, over.signal);
-    else over.abort();
+    if (followed === undefined) throw new CommandEnd(EXIT_INTERRUPTED);
+    const { value, state } = followed.latest!;
+    // A layer may be empty on purpose, but its prefix may also be mistyped.
+    for (const prefix of wanted.prefixes)
+      if (partUnder(prefix, state).length === 0)
+        await context.note(`there are no keys under ${quoteKey(prefix)}`);
+    const program = new Program(context, runner, value, options.jitter ?? 0);
+    if (options.restart === true) void program.follow(followed, command[0]!);
+    else await followed.close();
     const { code } = await program.run(options.stopTimeout ?? DEFAULT_STOP_TIMEOUT_MS);
     if (code !== 0) throw new CommandEnd(code);
   } finally {
-    over.abort();
+    await followed?.close();
     runner.close();
   }
 }
@@ -61,7 +73,16 @@ export async function run(
 function checked(
   context: CommandContext,
   command: readonly string[],
-  { env, convention = "plain", allow = [], omit = [], restart, debounce, jitter, stopTimeout }: RunOptions,
+  {
+    env = [],
+    convention = "plain",
+    allow = [],
+    omit = [],
+    restart,
+    debounce,
+    jitter,
+    stopTimeout,
+  }: RunOptions,
   typed: Command,
 ): EnvironmentOptions {
   const refuse = (problem: string): never => {
@@ -70,13 +91,15 @@ function checked(
   // Without the dashes, the command's own options could be taken for those of kv_client.
   if (command.length === 0 || typedWords(typed).at(-command.length - 1) !== "--")
     refuse("give a command after --, as in kv_client run --env shop/ -- ./server");
-  if (!env) refuse("run needs --env with the prefix of a document, such as --env shop/");
+  if (env.length === 0 || env.includes(""))
+    refuse("run needs --env with the prefix of a document, such as --env shop/");
   if (restart !== true && debounce !== undefined) refuse("--debounce needs --restart");
   if (restart !== true && jitter !== undefined) refuse("--jitter needs --restart");
   if (restart !== true && stopTimeout !== undefined) refuse("--stop-timeout needs --restart");
   const both = allow.find((name) => omit.includes(name));
   if (both !== undefined) refuse(`--allow and --omit both name ${both}; remove one of them`);
-  return { prefix: parseDocumentPrefix(env!, context.options.hex), convention, allow, omit, command };
+  const prefixes = env.map((prefix) => parseDocumentPrefix(prefix, context.options.hex));
+  return { prefixes, convention, allow, omit, command };
 }
 
 /** A command that is restarted whenever its variables change. */
@@ -124,34 +147,20 @@ class Program {
     }
   }
 
-  /** Applies each valid state until `signal` is aborted. No problem with the store stops the command. */
-  async follow(
-    states: AsyncIterable<PrefixState>,
-    wanted: EnvironmentOptions,
-    signal: AbortSignal,
-  ): Promise<void> {
+  /** Applies each valid version until the follower is closed. No problem with the store stops the command. */
+  async follow(followed: FollowedDocument<Environment>, name: string): Promise<void> {
     const { note } = this.context;
     try {
-      for await (const state of states) if (!signal.aborted) this.apply(state, wanted);
+      for await (const { value, revision } of followed.versions((version) => version)) {
+        if (isDeepStrictEqual(value, this.environment)) continue;
+        this.environment = value;
+        void note(`restarting ${name} for revision ${revision}`);
+        this.cancelRestart ??= processClock.after(Math.random() * this.jitterMs, () => this.outdated.abort());
+      }
     } catch (error) {
-      if (!signal.aborted)
-        await note(
-          `${(error as Error).message}; the command keeps running, but is no longer restarted after a change`,
-        );
-    }
-  }
-
-  private apply({ revision, pairs }: PrefixState, wanted: EnvironmentOptions): void {
-    const { note } = this.context;
-    try {
-      const environment = environmentOf(pairs, wanted);
-      if (isDeepStrictEqual(environment, this.environment)) return;
-      this.environment = environment;
-      void note(`restarting ${wanted.command[0]} for revision ${revision}`);
-      this.cancelRestart ??= processClock.after(Math.random() * this.jitterMs, () => this.outdated.abort());
-    } catch (error) {
-      if (!(error instanceof CommandFailure)) throw error;
-      void note(`revision ${revision} is not applied, and the command keeps its variables: ${error.message}`);
+      await note(
+        `${(error as Error).message}; the command keeps running, but is no longer restarted after a change`,
+      );
     }
   }
 }

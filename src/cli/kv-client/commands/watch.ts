@@ -7,8 +7,8 @@ import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
 import { debounced } from "../job/debounce.ts";
+import { parseDocumentPrefix } from "../job/followed-document.ts";
 import { requireOneCluster } from "../job/job-cluster.ts";
-import { parseDocumentPrefix } from "../job/prefix-states.ts";
 import { WatchRuns } from "../job/watch-runs.ts";
 import { changeLines } from "../output/change-lines.ts";
 import { resolveFirstRevision } from "../time/resolve.ts";
@@ -16,7 +16,9 @@ import type { RevisionOrTime } from "../time/time-text.ts";
 import { watchDocument } from "./watch-document.ts";
 
 export interface WatchOptions {
-  readonly prefix?: string;
+  /** Only `format` takes more than one. */
+  readonly prefix?: readonly string[];
+  readonly fallbackFile?: string;
   readonly withLocks?: boolean;
   readonly withoutLocks?: boolean;
   readonly from?: RevisionOrTime;
@@ -42,7 +44,8 @@ export async function watch(
   const { keys, toRun: command } = atDashes(words, typedWords(typed), wanted.prefix !== undefined);
   const { io, options } = context;
   const {
-    prefix,
+    prefix = [],
+    fallbackFile,
     from,
     marks,
     debounce,
@@ -50,10 +53,12 @@ export async function watch(
     batch: isBatched = debounce !== undefined,
     ...begin
   } = checked(wanted, command);
-  const selected = parseKeys(keys, prefix, options.hex);
+  const selected = parseKeys(keys, prefix[0], options.hex);
   if (command.length > 0) await requireOneCluster(context);
-  if (format !== undefined)
-    return watchDocument(context, parseDocumentPrefix(prefix!, options.hex), command, debounce);
+  if (format !== undefined) {
+    const prefixes = prefix.map((text) => parseDocumentPrefix(text, options.hex));
+    return watchDocument(context, command, { prefixes, fallbackFile, debounceMs: debounce });
+  }
   const source = context.connect().watchBatches({
     ...selected,
     ...(from !== undefined && { from: await resolveFirstRevision(context, from) }),
@@ -92,7 +97,7 @@ export async function watch(
 }
 
 function checked(wanted: WatchOptions, command: readonly string[]): WatchOptions {
-  const { from, after, withState, batch, debounce, marks, format, prefix } = wanted;
+  const { from, after, withState, batch, debounce, marks, format, prefix, fallbackFile } = wanted;
   const refuse = (problem: string): never => {
     throw new CommandFailure(ExitCode.USAGE, problem);
   };
@@ -102,6 +107,9 @@ function checked(wanted: WatchOptions, command: readonly string[]): WatchOptions
   if (debounce !== undefined && command.length === 0) refuse("--debounce needs a command after --");
   if (format !== undefined && (prefix === undefined || command.length === 0))
     refuse("--format needs --prefix, and a command after --; to print changes as JSON, use --output json");
+  if (format === undefined && prefix !== undefined && prefix.length > 1)
+    refuse("--prefix can be given more than once only with --format");
+  if (format === undefined && fallbackFile !== undefined) refuse("--fallback-file needs --format");
   if (marks === true && command.length > 0)
     refuse("--marks cannot be used with a command; read the position from SUNDIAL_POSITION instead");
   try {

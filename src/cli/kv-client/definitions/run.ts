@@ -1,7 +1,7 @@
-import { durationParser } from "../arguments/option-values.ts";
+import { collectValues, durationParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { conventionOption } from "./shared-options.ts";
+import { conventionOption, fallbackFileOption } from "./shared-options.ts";
 
 const WAIT_MAX_MS = 3_600_000;
 
@@ -19,7 +19,12 @@ export function addRun(program: Command, run: Runner): void {
 
 A key that would set a variable that controls a loader, an interpreter, a shell or a path, such as LD_PRELOAD, NODE_OPTIONS or PATH, is an error unless --allow or --omit names the variable.`,
     )
-    .option("--env <prefix>", "the prefix of the document (required)")
+    .option(
+      "--env <prefix>",
+      "the prefix of the document (required); later prefixes override earlier ones",
+      collectValues,
+    )
+    .addOption(fallbackFileOption())
     .addOption(conventionOption())
     .option(
       "--allow <variables>",

@@ -71,6 +71,13 @@ export function strictOption(): Option<"--strict"> {
   return new Option("--strict", "accepted for older scripts; a doubtful change is always refused");
 }
 
+export function fallbackFileOption(): Option<"--fallback-file <file>"> {
+  return new Option(
+    "--fallback-file <file>",
+    "keep the last valid document in this private file, and start from it during an outage",
+  );
+}
+
 export function diffOption(): Option<"--diff"> {
   return new Option("--diff", "with --dry-run, print the old and new values as a unified diff");
 }

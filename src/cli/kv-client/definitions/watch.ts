@@ -1,8 +1,8 @@
-import { durationParser } from "../arguments/option-values.ts";
+import { collectValues, durationParser } from "../arguments/option-values.ts";
 import { type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { revisionOrTimeParser } from "../time/time-text.ts";
-import { withLocksOption, withoutLocksOption } from "./shared-options.ts";
+import { fallbackFileOption, withLocksOption, withoutLocksOption } from "./shared-options.ts";
 
 const DEBOUNCE_MAX_MS = 3_600_000;
 
@@ -22,7 +22,11 @@ With a command after --, run the command for each change instead. It receives th
 
 If the command fails, the watch exits with 1, so that no change is skipped. With --with-state, --debounce or --format, it reports the failure instead, and runs the command again after a pause or at the next change.`,
     )
-    .option("--prefix <prefix>", "watch the keys with this prefix")
+    .option(
+      "--prefix <prefix>",
+      "watch the keys with this prefix; with --format, later prefixes override earlier ones",
+      collectValues,
+    )
     .addOption(withLocksOption())
     .addOption(withoutLocksOption())
     .option(
@@ -53,5 +57,6 @@ If the command fails, the watch exits with 1, so that no change is skipped. With
         .choices(["json"])
         .conflicts(["from", "after", "withLocks"]),
     )
+    .addOption(fallbackFileOption())
     .action(run(() => import("../commands/watch.ts"), "watch"));
 }

@@ -1,13 +1,12 @@
+import { BURST_PERIODS_MAX } from "../../../kv/client/policy.ts";
 import { Deadline } from "../../../kv/platform/deadline.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";
 
-/** The longest time that a continuous stream of changes is held back, as a multiple of the `--debounce` period. */
-const MAX_PERIODS = 10;
 /** A burst is delivered early when it uses about this much memory. */
 const MAX_BURST_BYTES = 32 << 20;
 const CHANGE_OVERHEAD_BYTES = 256;
 
-/** A batch of a watch or a cache. Only those of the kind `changes` are merged. */
+/** A batch of a watch. Only those of the kind `changes` are merged. */
 interface Batch {
   readonly kind: string;
   readonly changes: readonly { readonly key: Uint8Array; readonly value?: Uint8Array | undefined }[];
@@ -33,15 +32,13 @@ export async function* debounced<Item extends Batch>(
     const burst = [first];
     let bytes = sizeOf(first);
     let quiet = new Deadline(processClock, quietMs);
-    const latest = new Deadline(processClock, MAX_PERIODS * quietMs);
+    const latest = new Deadline(processClock, BURST_PERIODS_MAX * quietMs);
     while (bytes < MAX_BURST_BYTES && !latest.hasPassed) {
       pending = source.next();
       const earlier = quiet.leftMs < latest.leftMs ? quiet : latest;
       const next = await earlier.race(pending).catch(() => undefined);
       // End the burst after a timeout, an error or the end of the source. The outer loop then awaits `pending` again.
       if (next?.value === undefined) break;
-      // A new state replaces the burst's result, so it must follow it.
-      if (next.value.kind === "state") break;
       pending = undefined;
       if (next.value.kind !== "changes") continue;
       burst.push(next.value);

@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { errnoOf } from "../../../base/system-error.ts";
 import type { ConventionName } from "../../../kv/document/conventions.ts";
-import { type DocumentPair, type DocumentValue, documentOf } from "../../../kv/document/document.ts";
-import { DocumentError, quoteKey } from "../../../kv/document/document-error.ts";
+import type { DocumentMap, DocumentValue } from "../../../kv/document/document.ts";
+import { quoteKey } from "../../../kv/document/document-error.ts";
 import { variablesOf } from "../../../kv/document/variables.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { isControlVariable } from "./control-variables.ts";
@@ -10,7 +10,7 @@ import { isControlVariable } from "./control-variables.ts";
 export type Environment = Readonly<Record<string, string>>;
 
 export interface EnvironmentOptions {
-  readonly prefix: Buffer;
+  readonly prefixes: readonly Buffer[];
   readonly convention: ConventionName;
   /** The control variables that may come from the store. */
   readonly allow: readonly string[];
@@ -25,14 +25,18 @@ const ALWAYS_FITS_BYTES = 16 << 10;
 const JOB_VARIABLES_BYTES = 4 << 10;
 
 /**
- * Returns the variables for the document under a prefix.
- * @throws CommandFailure if the command must not or cannot be started with them
+ * Returns the variables for a document.
+ * @throws DocumentError or CommandFailure if the command must not or cannot be started with them
  */
-export function environmentOf(pairs: readonly DocumentPair[], options: EnvironmentOptions): Environment {
-  const { prefix, allow, omit, command } = options;
-  const variables = documentVariables(pairs, options);
+export function environmentOf(document: DocumentMap, options: EnvironmentOptions): Environment {
+  const { prefixes, convention, allow, omit, command } = options;
+  const variables = variablesOf(document, convention);
   if (variables.size === 0)
-    throw new CommandFailure(ExitCode.NO, `there are no keys under ${quoteKey(prefix)}`, "NOT_FOUND");
+    throw new CommandFailure(
+      ExitCode.NO,
+      `there are no keys under ${prefixes.map(quoteKey).join(" or ")}`,
+      "NOT_FOUND",
+    );
   for (const name of omit) variables.delete(name);
   for (const [name, { key, text }] of variables)
     if (isControlVariable(name, text) && !allow.includes(name))
@@ -44,19 +48,6 @@ export function environmentOf(pairs: readonly DocumentPair[], options: Environme
   const environment = Object.fromEntries(Array.from(variables, ([name, { text }]) => [name, text]));
   if (!fits(environment, command)) throw tooLarge(variables);
   return environment;
-}
-
-function documentVariables(
-  pairs: readonly DocumentPair[],
-  { prefix, convention }: EnvironmentOptions,
-): Map<string, DocumentValue> {
-  try {
-    return variablesOf(documentOf(prefix, pairs), convention);
-  } catch (error) {
-    throw error instanceof DocumentError
-      ? new CommandFailure(ExitCode.REFUSED, error.message, error.code)
-      : error;
-  }
 }
 
 /**

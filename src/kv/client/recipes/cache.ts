@@ -103,7 +103,8 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
     this.job = new Job(options.waitForCluster);
     this.feed = new CacheFeed(store, {
       job: this.job,
-      range: { ...this.bounds, withLocks: includesLocks(options) },
+      spans: [this.bounds],
+      withLocks: includesLocks(options),
       maxBytes: checkedInteger("maxBytes", options.maxBytes ?? CACHE_MAX_BYTES),
       signal: this.stop.signal,
       onRevision: (revision, changes) => this.publish(revision, changes),

@@ -9,8 +9,16 @@ import { syncFile } from "../../../base/os/sync.ts";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import { TaskChain } from "../../../base/task-chain.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
-import type { ClientWorld } from "../client-world.ts";
-import type { SettingsState } from "./settings-value.ts";
+import { type DocumentState, partUnder } from "./document-state.ts";
+
+export type Warn = (message: string, code: string) => void;
+
+/** One line of the file, which has the keys under one prefix. All bytes are in base64. */
+interface Layer {
+  readonly sundialSettings: number;
+  readonly prefix: string;
+  readonly pairs: readonly (readonly [key: string, value: string])[];
+}
 
 const MARKER = '{"sundialSettings":';
 const VERSION = 1;
@@ -18,24 +26,23 @@ const WRITABLE_BY_EVERYONE = 0o002;
 
 export class FallbackFile {
   private readonly path: string;
-  /** The whole prefix, as a Latin-1 string. */
-  private readonly prefix: string;
-  private readonly world: ClientWorld;
+  private readonly prefixes: readonly Buffer[];
+  private readonly onWarning: Warn;
   private readonly writes = new TaskChain();
-  private newest: SettingsState | undefined;
+  private newest: DocumentState | undefined;
 
-  constructor(path: string, prefix: Buffer, world: ClientWorld) {
+  constructor(path: string, prefixes: readonly Buffer[], onWarning: Warn) {
     // The program may change its directory later.
     this.path = resolve(path);
-    this.prefix = prefix.toString("latin1");
-    this.world = world;
+    this.prefixes = prefixes;
+    this.onWarning = onWarning;
   }
 
   /**
    * Returns the saved state, or undefined if there is none that can be used.
    * @throws ArgumentError if the path has a file of another kind
    */
-  async read(): Promise<SettingsState | undefined> {
+  async read(): Promise<DocumentState | undefined> {
     try {
       // Without O_NONBLOCK, opening a named pipe would wait for a writer.
       await using file = closing(await open(this.path, constants.O_RDONLY | constants.O_NONBLOCK));
@@ -44,7 +51,7 @@ export class FallbackFile {
       if (text === "") return undefined;
       if (!text?.startsWith(MARKER))
         throw new ArgumentError(
-          `fallbackFile ${this.path} exists, and is not a copy of settings; name a new file, which the client will write`,
+          `the fallback file ${this.path} exists, and is not a copy of settings; name a new file, which the client will write`,
         );
       requirePrivate(stats);
       return this.parse(text);
@@ -56,7 +63,7 @@ export class FallbackFile {
   }
 
   /** Replaces the file after any earlier write, unless a newer state has arrived by then. A failure is logged. */
-  save(state: SettingsState): Promise<void> {
+  save(state: DocumentState): Promise<void> {
     this.newest = state;
     return this.writes
       .run(() => (state === this.newest ? this.write(state) : undefined))
@@ -70,12 +77,11 @@ export class FallbackFile {
 
   /** @param problem  the rest of a sentence whose subject is the file */
   warn(problem: string): void {
-    this.world.warn?.(`the fallback file ${this.path} ${problem}`, "SUNDIAL_FALLBACK_FILE");
+    this.onWarning(`the fallback file ${this.path} ${problem}`, "SUNDIAL_FALLBACK_FILE");
   }
 
-  private async write(state: SettingsState): Promise<void> {
-    const pairs = state.map(({ key, value }) => [btoa(key.slice(this.prefix.length)), btoa(value)]);
-    const text = `${JSON.stringify({ sundialSettings: VERSION, prefix: btoa(this.prefix), pairs })}\n`;
+  private async write(state: DocumentState): Promise<void> {
+    const text = this.prefixes.map((prefix) => lineOf(prefix, state)).join("");
     const unfinished = `${this.path}.${randomUUID()}.tmp`;
     await mkdir(dirname(this.path), { recursive: true, mode: 0o700 });
     try {
@@ -91,14 +97,33 @@ export class FallbackFile {
     }
   }
 
-  private parse(text: string): SettingsState {
-    const { sundialSettings, prefix, pairs } = unlessDamaged(() => JSON.parse(text));
-    if (sundialSettings !== VERSION) throw new Error("it has the format of another release");
-    if (prefix !== btoa(this.prefix)) throw new Error("it has the settings of another prefix");
-    return unlessDamaged(() =>
-      pairs.map(([key, value]: [string, string]) => ({ key: this.prefix + atob(key), value: atob(value) })),
+  private parse(text: string): DocumentState {
+    const layers = unlessDamaged(() =>
+      text
+        .trimEnd()
+        .split("\n")
+        .map((line): Layer => ({ ...JSON.parse(line) })),
     );
+    if (layers.some(({ sundialSettings }) => sundialSettings !== VERSION))
+      throw new Error("it has the format of another release");
+    if (
+      layers.map(({ prefix }) => prefix).join() !== this.prefixes.map((one) => one.toString("base64")).join()
+    )
+      throw new Error("it has the settings of another prefix");
+    const pairsOf = ({ prefix, pairs }: Layer): [string, string][] =>
+      pairs.map(([key, value]) => [atob(prefix) + atob(key), atob(value)]);
+    const values = unlessDamaged(() => new Map(layers.flatMap(pairsOf)));
+    return [...values.keys()].sort().map((key) => ({ key, value: values.get(key)! }));
   }
+}
+
+function lineOf(prefix: Buffer, state: DocumentState): string {
+  const layer: Layer = {
+    sundialSettings: VERSION,
+    prefix: prefix.toString("base64"),
+    pairs: partUnder(prefix, state).map(({ key, value }) => [btoa(key.slice(prefix.length)), btoa(value)]),
+  };
+  return `${JSON.stringify(layer)}\n`;
 }
 
 /** Replaces the parser's error, which may quote the file's content. */

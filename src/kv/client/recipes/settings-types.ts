@@ -3,9 +3,9 @@
  * issues alone do not show them: a union reports no path into its members, and a coercion reports nothing.
  */
 import type { KvSchema } from "../keys/codecs.ts";
-import { type Field, readAgain, type Shape, shapeOf } from "./settings-input.ts";
+import { type Field, type Shape, shapeOf } from "./settings-input.ts";
 
-type JsonSchema = boolean | Keywords;
+export type JsonSchema = boolean | Keywords;
 
 /** The keywords that decide a type or select a member of a union. The schema itself checks all others. */
 interface Keywords {
@@ -27,26 +27,35 @@ interface StandardJsonSchema {
   readonly jsonSchema?: { readonly input: (options: object) => Keywords };
 }
 
+/** An item of a list or an entry of a record has no default, unlike a field. */
+type Role = "item" | "required" | "optional";
+
 type Container = Extract<Shape, object>;
 
-/** Without its option, Zod describes nothing if one field has a type that JSON lacks, such as a bigint. */
-const CONVERSION = { target: "draft-2020-12", libraryOptions: { unrepresentable: "any" } };
+const TYPE_KEYWORDS = ["$ref", "allOf", "anyOf", "oneOf", "type", "const", "enum"];
 
-const descriptions = new WeakMap<KvSchema<unknown>, JsonSchema>();
+/** Without their options, Zod, Valibot and ArkType describe nothing if JSON Schema lacks one type or check, such as a bigint. */
+const CONVERSION = {
+  target: "draft-2020-12",
+  libraryOptions: {
+    unrepresentable: "any",
+    errorMode: "ignore",
+    fallback: ({ base }: { base: unknown }): unknown => base,
+  },
+};
 
-/** Gives each field under `root` its next reading, if its declared type fits only that one. */
-export function chooseReadings(root: Field, schema: KvSchema<unknown>): void {
-  const description = descriptions.getOrInsertComputed(schema, describe);
-  new DeclaredTypes(description).choose(root, [description]);
+/** Returns undefined if the schema cannot describe its input. */
+export function typesOf(schema: KvSchema<unknown>): JsonSchema | undefined {
+  try {
+    return (schema["~standard"] as StandardJsonSchema).jsonSchema?.input(CONVERSION);
+  } catch {
+    return undefined;
+  }
 }
 
-/** A schema that cannot describe its input counts as accepting every type. */
-function describe(schema: KvSchema<unknown>): JsonSchema {
-  try {
-    return (schema["~standard"] as StandardJsonSchema).jsonSchema?.input(CONVERSION) ?? true;
-  } catch {
-    return true;
-  }
+/** Gives each field under `root` its declared name, and its other reading if its declared type fits only that one. */
+export function chooseReadings(root: Field, types: JsonSchema): void {
+  new DeclaredTypes(types).choose(root, [types], "item");
 }
 
 class DeclaredTypes {
@@ -59,24 +68,24 @@ class DeclaredTypes {
   }
 
   /** @param schemas  what the members of the enclosing unions declare for the field */
-  choose(field: Field, schemas: readonly JsonSchema[]): void {
+  choose(field: Field, schemas: readonly JsonSchema[], role: Role): void {
     const { first, second } = field;
     const isAccepted = (shape: Shape): boolean => schemas.some((schema) => this.accepts(schema, shape));
-    const hasAlternative = first === null || second !== undefined;
-    if (hasAlternative && !isAccepted(first) && (second === undefined || isAccepted(second)))
-      readAgain(field);
+    // A type that JSON Schema cannot express, such as a bigint, looks as if it allowed a null.
+    const prefersDefault = role === "optional" && schemas.every(isUntyped);
+    if (first === null && role !== "item" && (prefersDefault || !isAccepted(first)))
+      field.reading = "missing";
+    if (second !== undefined && !isAccepted(first) && isAccepted(second)) field.reading = "second";
     const shape = shapeOf(field);
     if (!isContainer(shape)) return;
     const applicable = new Set<Keywords>();
     for (const schema of schemas) this.collect(schema, shape, applicable);
     const parents = [...applicable];
+    if (shape instanceof Map) respell(shape, parents);
     for (const [name, member] of shape.entries()) {
       const declared = parents.map((parent) => memberOf(parent, name)).filter((inner) => inner !== undefined);
       if (declared.length === 0) continue;
-      // An entry of a record has no default.
-      if (member.first === null && !parents.some((parent) => hasProperty(parent, name)))
-        member.reading = "only";
-      this.choose(member, declared);
+      this.choose(member, declared, roleOf(parents, name));
     }
   }
 
@@ -132,6 +141,41 @@ class DeclaredTypes {
       ];
     return [...allOf, (target as JsonSchema | undefined) ?? true];
   }
+}
+
+/** Gives a missing field the value whose name differs only in case, `-` and `_`, as the other clients do. */
+function respell(members: Map<string, Field>, parents: readonly Keywords[]): void {
+  const declared = new Set(parents.flatMap(({ properties = {} }) => Object.keys(properties)));
+  const missing = declared.difference(members);
+  // In a record, every name is a name of its own.
+  if (missing.size === 0 || parents.some(({ additionalProperties }) => additionalProperties)) return;
+  const spellings = Map.groupBy(
+    members.keys().filter((name) => !declared.has(name)),
+    folded,
+  );
+  for (const name of missing) {
+    const [spelling, other] = spellings.get(folded(name)) ?? [];
+    if (spelling === undefined || !members.has(spelling)) continue;
+    if (other !== undefined)
+      throw new TypeError(
+        `${JSON.stringify(name)} is set as both ${JSON.stringify(spelling)} and ${JSON.stringify(other)}`,
+      );
+    members.set(name, members.get(spelling)!);
+    members.delete(spelling);
+  }
+}
+
+function folded(name: string): string {
+  return name.replace(/[-_]/g, "").toLowerCase();
+}
+
+function roleOf(parents: readonly Keywords[], name: string | number): Role {
+  if (!parents.some((parent) => hasProperty(parent, name))) return "item";
+  return parents.some(({ required }) => required?.includes(String(name))) ? "required" : "optional";
+}
+
+function isUntyped(schema: JsonSchema): boolean {
+  return typeof schema === "boolean" || TYPE_KEYWORDS.every((keyword) => !(keyword in schema));
 }
 
 function memberOf(schema: Keywords, name: string | number): JsonSchema | undefined {

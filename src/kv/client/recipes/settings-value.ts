@@ -1,102 +1,97 @@
-/** Turns the keys under a prefix into a value of the application's schema (rules 21.5 and 21.6). */
+/** Turns the keys of a document into a value of the application's schema (rules 21.5 and 21.6). */
 import type { Buffer } from "node:buffer";
 import { escapeControls } from "../../../base/quote-data.ts";
-import { documentOf } from "../../document/document.ts";
-import { DocumentError } from "../../document/document-error.ts";
-import { fromLatin1 } from "../../protocol/model/latin1.ts";
+import { isPromise } from "../../../oncrpc/late-result.ts";
+import type { Deadline } from "../../platform/deadline.ts";
 import { KvDecodeError } from "../errors.ts";
 import type { KvSchema, SchemaIssue } from "../keys/codecs.ts";
-import type { CachedPair } from "./cached-pairs.ts";
-import { type Field, fieldAt, fieldOf, inputOf, readAgain } from "./settings-input.ts";
-import { chooseReadings } from "./settings-types.ts";
+import type { Invalid, Reading } from "./document-follower.ts";
+import { type DocumentState, documentOfState } from "./document-state.ts";
+import { changedPaths, type Field, fieldOf, fieldsAlong, inputOf } from "./settings-input.ts";
+import { chooseReadings, type JsonSchema, typesOf } from "./settings-types.ts";
 
-/** The whole keys under a prefix and their values, as Latin-1 strings in key order. */
-export type SettingsState = readonly Pick<CachedPair, "key" | "value">[];
-
-export interface InvalidSettings {
-  readonly error: KvDecodeError;
-  /** Names what is invalid, but leaves out the schema's messages, which may quote a secret. */
-  readonly summary: string;
+/** Why the schema rejects a value, or what it has done to it. */
+interface Problem {
+  readonly names: readonly string[];
+  readonly message: string;
 }
-
-export type Reading<Value> = { readonly value: Value } | InvalidSettings;
-
-/** The fields that the schema has rejected. For each, its messages, and the field itself if the document has it. */
-type Rejections = Map<string, { readonly field: Field | undefined; readonly messages: Set<string> }>;
 
 const NAMED_KEYS_MAX = 10;
-const NOT_ASCII = /[\x80-\xff]/;
+const DECLARE_TYPES =
+  "the schema does not declare its types, so text cannot be told from a number or a boolean; use a schema that has Standard JSON Schema, such as one of Zod or of Valibot's toStandardJsonSchema";
 
-/** Rebuilds the document of a state, and validates it. It does not reject, even if the schema throws. */
-export async function readSettings<Value>(
-  prefix: Buffer,
-  state: SettingsState,
-  schema: KvSchema<Value>,
-): Promise<Reading<Value>> {
-  try {
-    const pairs = state.map(({ key, value }) => ({ key: textOrBytes(key), value: textOrBytes(value) }));
-    return await validate(prefix, fieldOf(documentOf(prefix, pairs)), schema);
-  } catch (cause) {
-    const summary = cause instanceof DocumentError ? cause.message : "the schema has thrown an exception";
-    return invalid(prefix, cause, summary);
+export class SettingsReader<Value> {
+  /** Names the settings in a message. */
+  readonly subject: string;
+  private readonly prefixes: readonly Buffer[];
+  private readonly schema: KvSchema<Value>;
+  /** Undefined if the schema does not declare its types. */
+  private readonly types: JsonSchema | undefined;
+
+  constructor(prefixes: readonly Buffer[], schema: KvSchema<Value>) {
+    this.subject = `the settings under ${escapeControls(prefixes.join(", "))}`;
+    this.prefixes = prefixes;
+    this.schema = schema;
+    this.types = typesOf(schema);
+  }
+
+  /** Rebuilds the document of a state, and validates it once. It does not reject, even if the schema throws. */
+  async read(state: DocumentState, deadline: Deadline): Promise<Reading<Value, KvDecodeError>> {
+    let root: Field;
+    try {
+      root = fieldOf(documentOfState(this.prefixes, state));
+      if (this.types !== undefined) chooseReadings(root, this.types);
+    } catch (cause) {
+      return this.invalid((cause as Error).message, cause);
+    }
+    try {
+      const validation = this.schema["~standard"].validate(inputOf(root));
+      const result = isPromise(validation) ? await deadline.race(validation) : validation;
+      if (result === undefined) return this.invalid("the schema has not finished within the timeout");
+      if (result.issues !== undefined) return this.rejected(root, result.issues.map(problemOf), "rejects");
+      // Without declared types, a cast or a fallback shows only in the result.
+      const changed = this.types === undefined ? [...changedPaths(root, result.value)] : [];
+      if (changed.length === 0) return { value: result.value };
+      const problems = changed.map((names) => ({ names, message: "the result has another value" }));
+      return this.rejected(root, problems, "changes");
+    } catch (cause) {
+      return this.invalid("the schema has thrown an exception", cause);
+    }
+  }
+
+  private rejected(root: Field, problems: readonly Problem[], verb: string): Invalid<KvDecodeError> {
+    const byKey = new Map<string, Set<string>>();
+    let needsTypes = false;
+    for (const { names, message } of problems) {
+      const fields = fieldsAlong(root, names);
+      const field = fields[names.length - 1];
+      const messages = byKey.getOrInsert(this.keyOf(fields, names), new Set());
+      messages.add(field?.reading === "missing" ? "must not be null" : message);
+      needsTypes ||= this.types === undefined && (field?.second !== undefined || field?.first === null);
+    }
+    const named = byKey.entries().take(NAMED_KEYS_MAX).toArray();
+    const more = byKey.size > named.length ? [`and ${byKey.size - named.length} more`] : [];
+    const advice = needsTypes ? `; ${DECLARE_TYPES}` : "";
+    const details = [...named.map(([key, messages]) => `${key}: ${[...messages].join(", ")}`), ...more];
+    const keys = [...named.map(([key]) => key), ...more];
+    return this.invalid(
+      `the schema ${verb} ${escapeControls(keys.join(", "))}${advice}`,
+      new TypeError(escapeControls(details.join("; ")) + advice),
+    );
+  }
+
+  /** Returns the key that holds a path. A missing value gets its key in the last layer. */
+  private keyOf(fields: readonly Field[], names: readonly string[]): string {
+    const at = fields.findIndex(({ key }) => key !== undefined);
+    if (at < 0) return this.prefixes.at(-1) + names.join("/");
+    return [fields[at]!.key, ...names.slice(at + 1)].join("/");
+  }
+
+  private invalid(summary: string, cause: unknown = new TypeError(summary)): Invalid<KvDecodeError> {
+    return { error: new KvDecodeError(this.prefixes[0]!, cause, this.subject), summary };
   }
 }
 
-/** ASCII needs no decoding, which would be a large part of the time that a change takes. */
-function textOrBytes(latin1: string): string | Uint8Array {
-  return NOT_ASCII.test(latin1) ? fromLatin1(latin1) : latin1;
-}
-
-/** Declared types may be missing, and do not show every check. So a value whose first reading is rejected gets its second. */
-async function validate<Value>(
-  prefix: Buffer,
-  root: Field,
-  schema: KvSchema<Value>,
-): Promise<Reading<Value>> {
-  chooseReadings(root, schema);
-  /** The messages for the first readings that were rejected. */
-  const reread = new Map<Field, ReadonlySet<string>>();
-  for (;;) {
-    const result = await schema["~standard"].validate(inputOf(root));
-    if (result.issues === undefined) return { value: result.value };
-    const rejections = rejectionsOf(String(prefix), root, result.issues);
-    const { size } = reread;
-    for (const { field, messages } of rejections.values())
-      if (field !== undefined && readAgain(field)) reread.set(field, messages);
-    if (reread.size === size) return rejected(prefix, rejections, reread);
-  }
-}
-
-function rejectionsOf(prefix: string, root: Field, issues: readonly SchemaIssue[]): Rejections {
-  const rejections: Rejections = new Map();
-  for (const { path = [], message } of issues) {
-    const names = Array.from(path, (step) => String(typeof step === "object" ? step.key : step));
-    const field = fieldAt(root, names);
-    rejections.getOrInsert(prefix + names.join("/"), { field, messages: new Set() }).messages.add(message);
-  }
-  return rejections;
-}
-
-function rejected(
-  prefix: Buffer,
-  rejections: Rejections,
-  reread: ReadonlyMap<Field, ReadonlySet<string>>,
-): InvalidSettings {
-  const named = rejections.entries().take(NAMED_KEYS_MAX).toArray();
-  const problems = named.map(([key, { field, messages }]) => {
-    if (field?.reading === "missing") return `${key}: must not be null`;
-    const first = (field && reread.get(field)) ?? messages;
-    const second = [...messages.difference(first)];
-    const form = typeof field?.second === "string" ? "as text" : "without its quotes";
-    return `${key}: ${[...first].join(", ")}${second.length > 0 ? ` (${form}: ${second.join(", ")})` : ""}`;
-  });
-  const more = rejections.size > named.length ? [`and ${rejections.size - named.length} more`] : [];
-  const cause = new TypeError(escapeControls([...problems, ...more].join("; ")));
-  const keys = escapeControls([...named.map(([key]) => key), ...more].join(", "));
-  return invalid(prefix, cause, `the schema rejects ${keys}`);
-}
-
-function invalid(prefix: Buffer, cause: unknown, summary: string): InvalidSettings {
-  const subject = `the settings under ${escapeControls(String(prefix))}`;
-  return { error: new KvDecodeError(prefix, cause, subject), summary };
+function problemOf({ path = [], message }: SchemaIssue): Problem {
+  return { names: Array.from(path, (step) => String(typeof step === "object" ? step.key : step)), message };
 }

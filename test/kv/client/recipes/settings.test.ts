@@ -1,9 +1,14 @@
 /** What the shared scenarios of live settings leave to TypeScript: Standard Schemas, arguments and messages. */
+import { toStandardJsonSchema } from "@valibot/to-json-schema";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import * as v from "valibot";
+import * as yup from "yup";
 import { z } from "zod";
-import { readSettings } from "../../../../src/kv/client/recipes/settings-value.ts";
+import { SettingsReader } from "../../../../src/kv/client/recipes/settings-value.ts";
 import { json, type KvSchema } from "../../../../src/kv/index.ts";
+import { Deadline } from "../../../../src/kv/platform/deadline.ts";
+import { processClock } from "../../../../src/kv/platform/process-clock.ts";
 import { simulated } from "../stage.ts";
 
 function read<Value>(schema: KvSchema<Value>, values: readonly (readonly [string, string])[]) {
@@ -11,7 +16,7 @@ function read<Value>(schema: KvSchema<Value>, values: readonly (readonly [string
     key: `s/${name}`,
     value: Buffer.from(value).toString("latin1"),
   }));
-  return readSettings(Buffer.from("s/"), state, schema);
+  return new SettingsReader([Buffer.from("s/")], schema).read(state, new Deadline(processClock, 60_000));
 }
 
 async function problemOf(...args: Parameters<typeof read>): Promise<{ message: string; summary: string }> {
@@ -64,22 +69,68 @@ test("the name __proto__ changes no prototype", async () => {
   assert.is(JSON.stringify(reading), '{"value":{"__proto__":{"admin":true}}}');
 });
 
-test("a schema that reports one issue at a time, with path objects, gets every second reading", async () => {
-  const allStrings: KvSchema<unknown> = {
-    "~standard": {
-      validate(value) {
-        const [key] = Object.entries(value as object).find(([, field]) => typeof field !== "string") ?? [];
-        return key === undefined ? { value } : { issues: [{ message: "no string", path: [{ key }] }] };
-      },
-    },
-  };
-  assert.equal(
-    await read(allStrings, [
-      ["a", "1.10"],
-      ["b", "false"],
-    ]),
-    { value: { a: "1.10", b: "false" } },
+test("a schema without declared types works as long as it changes no value", async () => {
+  const values = [
+    [".sundial-types", '{"tag":"string"}'],
+    ["db/debug", "false"],
+    ["db/port", "5432"],
+    ["hosts", '["a"]'],
+    ["ratio", "0.50"],
+    ["tag", "1.10"],
+    ["unknown/size", "5"],
+  ] as const;
+  const known = { db: { debug: false, port: 5432 }, hosts: ["a"], ratio: 0.5, tag: "1.10" };
+  const db = v.object({ debug: v.boolean(), port: v.number() });
+  const strict = v.object({ db, hosts: v.array(v.string()), ratio: v.number(), tag: v.string() });
+  assert.equal(await read(strict, values), { value: known });
+  const casting = yup.object({ ratio: yup.number(), tag: yup.string() });
+  assert.equal(await read(casting, values), { value: { ...known, unknown: { size: 5 } } });
+});
+
+test("without declared types, a cast, a fallback or a wrong type is an error that names the remedy", async () => {
+  const values = [["a/version", "1.10"]] as const;
+  const fallback = v.fallback(v.string(), "none");
+  const renamed = v.pipe(
+    v.object({ version: v.unknown() }),
+    v.transform(({ version }) => ({ name: String(version) })),
   );
+  for (const schema of [
+    yup.object({ a: yup.object({ version: yup.string() }) }),
+    v.object({ a: v.object({ version: fallback }) }),
+    v.object({ a: v.fallback(v.optional(v.object({ version: v.string() })), undefined) }),
+    v.object({ a: v.object({ version: v.string() }) }),
+    v.object({ a: renamed }),
+  ]) {
+    const { summary } = await problemOf(schema, values);
+    assert.match(summary, /s\/a\/version; the schema does not declare its types.*toStandardJsonSchema/);
+  }
+});
+
+test("Valibot and Yup get the stored text once they declare their types", async () => {
+  const values = [["a/version", "1.10"]] as const;
+  const checked = v.pipe(
+    v.string(),
+    v.check((text) => text !== ""),
+  );
+  const union = v.union([v.object({ version: v.fallback(checked, "none") }), v.object({ id: v.bigint() })]);
+  const casting = yup.object({ a: yup.object({ version: yup.string() }) });
+  const types = { properties: { a: { properties: { version: { type: "string" } } } } };
+  const declared = { "~standard": { ...casting["~standard"], jsonSchema: { input: () => types } } };
+  for (const schema of [toStandardJsonSchema(v.object({ a: union })), declared])
+    assert.equal(await read<unknown>(schema, values), { value: { a: { version: "1.10" } } });
+});
+
+test("a missing field takes a name that differs only in case, - and _", async () => {
+  const schema = z.object({ rateLimit: z.object({ perUser: z.int() }).default({ perUser: 1 }) });
+  assert.equal(await read(schema, [["rate_limit/PER-USER", "5"]]), { value: { rateLimit: { perUser: 5 } } });
+  const both = [
+    ["rate-limit/perUser", "2"],
+    ["rate_limit/perUser", "3"],
+  ] as const;
+  assert.match((await problemOf(schema, both)).summary, 'set as both "rate-limit" and "rate_limit"');
+  assert.equal(await read(schema, [...both, ["rateLimit/perUser", "4"]]), {
+    value: { rateLimit: { perUser: 4 } },
+  });
 });
 
 test("a value gets its declared type inside a union, and under a coercion or a catch", async () => {
@@ -115,10 +166,10 @@ test("recursive unions do not multiply the work", async () => {
   assert.match(JSON.stringify(reading), '{"in":"1.10"}');
 });
 
-test("an error has the messages for both readings, and its summary has none", async () => {
+test("an error has the schema's messages, and its summary has none", async () => {
   const schema = z.object({ port: z.int("no integer").max(65_535, "too large") });
   assert.equal(await problemOf(schema, [["port", "70000"]]), {
-    message: "the settings under s/ cannot be decoded: s/port: too large (as text: no integer)",
+    message: "the settings under s/ cannot be decoded: s/port: too large",
     summary: "the schema rejects s/port",
   });
   const many = Array.from({ length: 12 }, (_, at) => [`k${at}`, "text"] as const);
@@ -163,6 +214,28 @@ simulated("a slow asynchronous schema never brings an older value back", async (
   assert.equal([settings.value, settings.isCurrent], [{ n: 2 }, true]);
 });
 
+simulated("a timeout or a signal ends a schema that hangs", async ({ kv, sleep }) => {
+  const schema = z
+    .object({ n: z.int().default(0) })
+    .refine(({ n }) => n !== 1 || new Promise<boolean>(() => {}));
+  const errors: string[] = [];
+  await using settings = await kv.config("hung/", schema, { onError: ({ message }) => errors.push(message) });
+  await kv.put("hung/n", "1");
+  assert.match(
+    await kv.config("hung/", schema, { timeoutMs: 500 }).then(String, String),
+    "within the timeout",
+  );
+  const cancelled = new AbortController();
+  void sleep(500).then(() => cancelled.abort());
+  assert.match(
+    await kv.config("hung/", schema, { signal: cancelled.signal }).then(String, String),
+    "KvCancelledError",
+  );
+  await kv.put("hung/n", "2");
+  for await (const { n } of settings) if (n === 2) break;
+  assert.match(errors.join(), "within the timeout");
+});
+
 simulated("without onError, an invalid change and the end are warnings", async ({ kv, warnings, sleep }) => {
   await using settings = await kv.config("w/", z.object({ n: z.int().default(0) }), { maxBytes: 100 });
   await kv.put("w/n", "many");
@@ -185,6 +258,7 @@ simulated("leaving a loop that waits ends it at once", async ({ kv }) => {
 simulated("wrong arguments are rejected by name", async ({ kv }) => {
   const schema = z.object({});
   const messageOf = (call: Promise<unknown>): Promise<string> => call.then(() => "accepted", String);
+  assert.match(await messageOf(kv.config([], schema)), "between 1 and 64 prefixes");
   assert.match(await messageOf(kv.config("s/", {} as never)), "takes a Standard Schema");
   assert.match(await messageOf(kv.config("s/", schema, { prefix: "x" } as never)), "prefix");
   assert.match(await messageOf(kv.config("s/", schema, { onError: 1 as never })), "onError must be");

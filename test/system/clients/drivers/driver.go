@@ -1059,7 +1059,12 @@ func doSettings(ctx context.Context, command, key string, w []string) (_ any, er
 			log.Print(err)
 			settingsErrors.Add(1)
 		}
-		opened, err := client.Settings[shopSettings](ctx, strings.TrimPrefix(key, "-"), options)
+		var opened *kv.LiveSettings[shopSettings]
+		if strings.Contains(key, ",") {
+			opened, err = client.LayeredSettings[shopSettings](ctx, strings.Split(key, ","), options)
+		} else {
+			opened, err = client.Settings[shopSettings](ctx, strings.TrimPrefix(key, "-"), options)
+		}
 		if err != nil {
 			return nil, err
 		}

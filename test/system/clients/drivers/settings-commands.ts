@@ -22,6 +22,11 @@ function schemaOf(z: typeof Zod) {
 
 const addressOf = ({ db }: Settings): string => `${db.host}:${db.port}`;
 
+function prefixesOf(word: string): string | string[] {
+  if (word === "-") return "";
+  return word.includes(",") ? word.split(",") : word;
+}
+
 function onError({ message }: Error): void {
   errors += 1;
   console.error(message);
@@ -43,7 +48,7 @@ export const settingsCommands = (
     // Zod is loaded here, so that the other scenarios do not pay for it.
     const { z } = await import("zod");
     try {
-      settings = await kv().config(prefix === "-" ? "" : prefix, schemaOf(z), options);
+      settings = await kv().config(prefixesOf(prefix), schemaOf(z), options);
     } catch (error) {
       if (error instanceof RangeError) return "error INVALID";
       throw error;

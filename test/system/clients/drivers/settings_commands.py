@@ -74,7 +74,7 @@ class SettingsCommands:
         try:
             self.settings = await call(
                 kv.config,
-                "" if prefix == "-" else prefix,
+                prefix.split(",") if "," in prefix else prefix.removeprefix("-"),
                 Settings,
                 fallback_file=None if file == "-" else file,
                 on_error=self.record_error,

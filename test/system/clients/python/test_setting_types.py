@@ -13,7 +13,8 @@ from typing import Annotated, Any, Literal, NewType
 from uuid import UUID
 
 from sundial._recipes.document import Documents
-from sundial._recipes.setting_types import Mismatch, filler_for
+from sundial._recipes.setting_problems import Mismatch
+from sundial._recipes.setting_types import filler_for
 
 
 def fill(schema: object, values: dict[str, str]) -> Any:  # noqa: ANN401
@@ -118,7 +119,7 @@ class SettingTypes(unittest.TestCase):
     def problem(self, schema: object, values: dict[str, str]) -> str:
         with self.assertRaises(Mismatch) as caught:
             fill(schema, values)
-        return caught.exception.describe("app/", with_details=True)
+        return caught.exception.describe(lambda path: f"app/{path}", with_details=True)
 
     def test_a_value_gets_the_type_of_its_field(self) -> None:
         for hint, text, expected in ACCEPTED:

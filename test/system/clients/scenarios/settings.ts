@@ -6,7 +6,7 @@
  *
  * | Command | What it does |
  * |---|---|
- * | `settings PREFIX [FILE [MAX_BYTES]]` | Opens settings. A `-` is an empty prefix, or no file. `wait-for-cluster` applies. |
+ * | `settings PREFIX [FILE [MAX_BYTES]]` | Opens settings. A `-` is an empty prefix, or no file. Commas separate several prefixes. `wait-for-cluster` applies. |
  * | `settings-value` | Prints the value as `HOST:PORT`. |
  * | `setting NAME` | Prints `password`, `debug`, `id`, `ratio` (with one decimal) or `tags` (joined by commas). |
  * | `settings-current` | Prints whether the settings are current. |
@@ -172,7 +172,12 @@ export const SETTINGS_SCENARIOS: Scenarios = {
     }
   },
 
-  async "21.7, 21.8: the value stays through an outage, and after a restore"({ drive, proxy, port, kv }) {
+  async "21.7, 21.13: the value stays through an outage, and follows each restore"({
+    drive,
+    proxy,
+    port,
+    kv,
+  }) {
     const client = drive();
     await putDatabase(kv, "lasting/", "db1", 1);
     await client.says("settings lasting/ → -", "settings-next → db1:1");
@@ -182,13 +187,73 @@ export const SETTINGS_SCENARIOS: Scenarios = {
     await client.says("settings-value → db1:1");
     proxy.redirect(port);
     await client.says("settings-next → db2:2");
-    await withLocalServer(async (restored) => {
-      await putDatabase(restored.kv, "lasting/", "db3", 3);
-      proxy.redirect(Number(restored.addresses[0]!.split(":")[1]));
-      await client.says("settings-next → error OTHER_CLUSTER");
-      await client.says("settings-value → db2:2", "settings-current → false");
-      await repeatUntil(client, "settings-invalid", /^1$/);
-    });
+    await kv.put("lasting/debug", "true");
+    await client.says("settings-next → db2:2", "setting debug → true");
+    for (const number of [3, 5])
+      await withLocalServer(async (restored) => {
+        await putDatabase(restored.kv, "lasting/", `db${number}`, number);
+        proxy.redirect(Number(restored.addresses[0]!.split(":")[1]));
+        await client.says(`settings-next → db${number}:${number}`, "setting debug → false");
+        await putDatabase(restored.kv, "lasting/", `db${number + 1}`, number + 1);
+        await client.says(`settings-next → db${number + 1}:${number + 1}`);
+        await repeatUntil(client, "settings-current", /true/);
+        if (number === 3) return;
+        await client.says("get lasting/debug → error OTHER_CLUSTER", "settings-invalid → 0");
+        await client.says(
+          "start settings-next → -",
+          "shutdown → -",
+          "result → -",
+          "settings-current → false",
+        );
+      });
+  },
+
+  async "21.12: later prefixes win, and a transaction across them arrives whole"({ drive, kv }) {
+    const client = drive();
+    await putDatabase(kv, "layer-z/", "db0", 0);
+    await kv.txn().put("layer-z/tags", '["a","b"]').put("layer-z/debug", "true").commit();
+    await kv
+      .txn()
+      .put("layer-a/db/port", "0")
+      .put("layer-a/tags", '["c"]')
+      .put("layer-m/debug", "no")
+      .commit();
+    await kv.txn().put("layer-a/own/db", "{}").put("layer-a/own/ratio", "0.5").commit();
+    await client.says(
+      "settings layer-z/,layer-a/,layer-a/own/,layer-empty/ → -",
+      "start settings-follow → -",
+    );
+    await client.says(
+      "settings-value → db0:0",
+      "setting tags → c",
+      "setting debug → true",
+      "setting ratio → 0.5",
+    );
+    for (let number = 1; number <= 10; number++)
+      await kv.txn().put("layer-z/db/host", `db${number}`).put("layer-a/db/port", `${number}`).commit();
+    await repeatUntil(client, "settings-followed", /db10:10$/);
+    assert.match(await client.ask("settings-followed"), /^(db(\d+):\2( |$))+$/);
+    await kv.delete("layer-a/db/port");
+    await repeatUntil(client, "settings-value", /^db10:0$/);
+    await kv.put("layer-a/db/port", "many");
+    await logs(client, "layer-a/db/port");
+    await client.says("cancel → -", "result → -", "settings layer-z/,layer-a → error INVALID");
+  },
+
+  async "21.9, 21.12: the fallback file has a line for each prefix"({ drive, proxy, kv }) {
+    const file = join(scratchDirectory(), "settings.json");
+    await putDatabase(kv, "lines-b/", "db1", 1);
+    await putDatabase(kv, "lines-a/", "db2", 2);
+    await drive().says(`settings lines-b/,lines-a/ ${file} → -`, "settings-close → -");
+    assert.is(
+      readFileSync(file, "utf8"),
+      fallbackOf("lines-b/", "db1", 1) + fallbackOf("lines-a/", "db2", 2),
+    );
+    proxy.redirect(undefined);
+    const client = drive({ timeoutMs: 200 });
+    for (const prefixes of ["lines-b/", "lines-a/,lines-b/"])
+      await client.says(`settings ${prefixes} ${file} → error UNAVAILABLE`);
+    await client.says(`settings lines-b/,lines-a/ ${file} → -`, "settings-value → db2:2");
   },
 
   async "21.8: the last value stays after the settings have ended"({ drive, kv }) {
