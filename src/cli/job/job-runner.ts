@@ -52,6 +52,8 @@ export interface JobOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** The command's standard input. By default, it inherits the standard input of this process. */
   readonly input?: Uint8Array | string;
+  /** If true, the command's output goes to standard error, because standard output has this program's own result. */
+  readonly printsToStderr?: boolean;
   /** The lock that the job runs under. If set, the job lasts until the command's descendants have exited too. */
   readonly lock?: JobLock;
   /** If true, a job under a lock ends with its command, and background processes keep running. */
@@ -134,7 +136,7 @@ export class JobRunner {
   private start(
     job: JobProcesses,
     markFile: MarkFile | undefined,
-    { env, input, lock }: JobOptions,
+    { env, input, lock, printsToStderr }: JobOptions,
   ): ChildProcess {
     const { leadsSession } = this;
     const [file, ...args] = this.command;
@@ -145,7 +147,7 @@ export class JobRunner {
         env: { ...process.env, ...this.host.variables, ...env, ...job.variables },
         stdio: [
           input === undefined ? "inherit" : "pipe",
-          "inherit",
+          printsToStderr ? process.stderr.fd : "inherit",
           "inherit",
           ...extraStdio(this.descriptors, markFile),
         ],

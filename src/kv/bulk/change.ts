@@ -26,8 +26,8 @@ export interface Change {
   readonly allowsBatches: boolean;
   /** Whether the change is planned again if its single transaction meets a conflict. */
   readonly isRetried: boolean;
-  /** A key range that must not have changed since the plan's revision. See `StepWriter.writeAtomically`. */
-  readonly unchanged?: KvSpanOptions | undefined;
+  /** Key ranges that must not change between the plan's revision and the first write. See `StepWriter.writeAtomically`. */
+  readonly unchanged?: readonly KvSpanOptions[] | undefined;
   /** Set if a key that another client creates in the meantime is a conflict for an atomic change. */
   readonly owned?: OwnedRanges | undefined;
   readonly markRules: MarkRules;
@@ -125,6 +125,7 @@ export async function applyPlan(
   const writer = new StepWriter(change.reader, plan, change.txn);
   try {
     const isAtomic = plan.fitsOneTransaction && (await writeAtomically(change, plan, writer));
+    if (!isAtomic && change.unchanged !== undefined) await writer.requireUnchanged(change.unchanged);
     if (!isAtomic) await writeBatches(plan, writer, observer);
     // A key whose step was skipped may still need a mark that these edits remove.
     if (writer.counts.total === plan.counts.total) await writer.writeLooseMarks();

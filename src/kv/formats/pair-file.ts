@@ -104,6 +104,13 @@ export async function* pairsOfFile(
   requireValues(etcd.lastLine);
 }
 
+/** Whether an object with these fields is meant as a pair or a list of pairs, even if `pairsOfFile` would reject it. */
+export function isObjectOfDump(names: ReadonlySet<string>): boolean {
+  const hasKey = names.has("key") || names.has("keyHex");
+  if (hasKey && ["value", "valueHex", "mod_revision", "flags"].some((name) => names.has(name))) return true;
+  return ["header", ...PAIR_LISTS].some((name) => names.has(name)) && names.isSubsetOf(LIST_FIELDS);
+}
+
 function requireWholeList(fields: Fields, line: number): void {
   if (fields["more"] === true)
     throw new LineError(line, "the list has only some of the keys; create it without --limit");

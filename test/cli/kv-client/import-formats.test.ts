@@ -41,6 +41,29 @@ for (const [format, text, marks] of [
       assert.equal(await contents(server.kv), before);
     }));
 
+test("a file's name gives its format, and a .json file is a document unless it is a dump", () =>
+  withLocalServer(async (server) => {
+    const directory = scratchDirectory();
+    const imported = async (name: string, text: string): Promise<number> => {
+      writeFileSync(join(directory, name), text);
+      return (await runKvClient(server, ["import", join(directory, name), `--add-prefix=${name}/`])).exitCode;
+    };
+    for (const [name, text, key] of [
+      ["a.json", '\ufeff// note\n{"header": {"key": 1, "value": 2}, "key": 1,}', "key"],
+      ["b.json", '{"key":"k","value":"1"}\n{"key":"l","value":"1"}', "k"],
+      ["c.json", '[{"key":"k","flags":0,"value":"MQ=="}]', "k"],
+      ["d.json", '{"header":{"revision":1},"kvs":[{"key":"aw==","value":"MQ==","mod_revision":1}]}', "k"],
+      ["e.toml", "[db]\nport = 1", "db/port"],
+      ["f.properties", "db.port: 1", "db.port"],
+    ] as const) {
+      assert.is(await imported(name, text), 0, name);
+      assert.is(String((await server.kv.get(`${name}/${key}`))?.value), "1", name);
+    }
+    for (const dump of ['{"key":"k","value":"1","typo":1}', '{"header":{"revision":1},"count":3}'])
+      assert.is(await imported("wrong.json", dump), 2);
+    assert.is(await server.kv.count({ prefix: "wrong.json/" }), 0);
+  }));
+
 const SECTIONS = "db:\n  url: db1\napp:\n  name: shop\n";
 const COMMENTED = '{\n  // the port\n  "port": 80\n}\n';
 
@@ -121,7 +144,7 @@ test("a doubtful configuration file writes and deletes nothing", () =>
     const cleaning = ["--add-prefix=app/", "--delete-others"];
     for (const [args, exitCode, message] of [
       [[fileWith("db/host: a\ndb:\n  host: b\n")], 2, /input:3: the key "db\/host" occurs twice/],
-      [[fileWith("a: 1\n---\nb: 2\n"), ...cleaning], 2, /input:2: a second YAML document/],
+      [[fileWith("a: 1\n---\nb: 2\n"), ...cleaning], 2, /input:2: a second document/],
       [[fileWith("# nothing\n")], 1, /the input is empty/],
       [[fileWith("{}"), ...cleaning], 1, /no key to import/],
       [[fileWith("a: 1"), "--delete-others"], 2, /--whole-store/],
@@ -170,7 +193,7 @@ test("--document chooses a YAML document", () =>
       [["--format=yaml", "--document=1"], 2, /input:1: in a list/],
       [["--format=yaml", "--document=3"], 1, /the input is empty/],
       [["--format=yaml", "--document=4"], 2, /at most 3/],
-      [["--format=json", "--document=1"], 2, /needs --format=yaml/],
+      [["--format=json", "--document=1"], 2, /with --format=yaml/],
       [["--format=yaml", "--document=2"], 0, /kv_client \S+ rollback/],
     ] as const) {
       const result = await importing(...args);

@@ -1,12 +1,12 @@
 /** Tells what the name of a file states about its format. */
 import { stat } from "node:fs/promises";
-import { isExportFile } from "../../../kv/bulk/files/import-source.ts";
+import { isExportFile, isJsonDocument } from "../../../kv/bulk/files/import-source.ts";
 import type { ConfigFormat } from "../../../kv/formats/config/config-file.ts";
 import { rejection } from "./explain.ts";
 
-const NAMES: readonly (readonly [name: RegExp, format: ConfigFormat | "properties" | "toml" | "ini"])[] = [
+const NAMES: readonly (readonly [name: RegExp, format: ConfigFormat | "ini"])[] = [
   [/\.ya?ml$/i, "yaml"],
-  [/\.json$/i, "json"],
+  [/\.jsonc?$/i, "json"],
   [/\.properties$/i, "properties"],
   [/\.toml$/i, "toml"],
   [/\.ini$/i, "ini"],
@@ -27,13 +27,16 @@ export async function formatToImport(
   isLayer: boolean,
 ): Promise<ConfigFormat | undefined> {
   const stated = path === undefined ? undefined : await statedFormat(path, given === undefined);
-  if (stated === "properties" || stated === "toml" || (stated === "ini" && given === undefined))
+  if (stated === "ini" && given === undefined)
     throw rejection(
-      `${path} is a .${stated} file, which import cannot read; convert it to YAML or JSON, or store the whole file with put KEY - < FILE`,
+      `${path} is an .ini file, which import cannot read; convert it to YAML or JSON, or store the whole file with put KEY - < FILE`,
     );
+  if (given === "env" && (stated === "properties" || stated === "toml"))
+    throw rejection(`${path} is a .${stated} file, which --format=env would misread; leave out --format`);
   if (given !== undefined || stated === "ini") return given;
   // A single JSON file can also be the dump of another store.
-  if (!isLayer) return stated === "json" ? undefined : stated;
+  if (!isLayer)
+    return stated === "json" && !(await isJsonDocument(path!).catch(() => false)) ? undefined : stated;
   if (stated !== undefined) return stated;
   throw rejection(
     `only configuration files can be merged, and the name of ${path ?? "standard input"} states no such format; add --format (if the shell expanded an --exclude pattern to this name, quote the pattern)`,

@@ -121,6 +121,10 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
     "the file has a map where the store has a value, or the reverse, so the result would be no document",
     "delete these keys first, or add --delete-others",
   ],
+  copiesOntoMap: [
+    "a name in a document would have both a value and keys below it, because of",
+    "delete these keys first, or choose another target",
+  ],
   emptyExport: [
     "the selected keys make an empty export",
     "check --prefix and --exclude; an empty export needs a new file, and no --strict",
@@ -161,6 +165,7 @@ const TEXTS: Readonly<Record<Reason, readonly [problem: string, remedy?: string]
     "exported as strings the values whose type in YAML depends on the reader, such as no or 0644",
   ],
   emptyDirectory: ["the input has empty directories, which become no keys"],
+  besideMap: ["a name gets both a value and keys below it, which no document can have, because of"],
   writesMarkedKey: [
     "lines of the export were removed; if a text filter matched its marks, it kept these keys by mistake (export --plain has no marks)",
   ],

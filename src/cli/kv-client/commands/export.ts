@@ -12,7 +12,7 @@ import { isExportFile } from "../../../kv/bulk/files/import-source.ts";
 import { TreeWriter } from "../../../kv/bulk/files/tree-writer.ts";
 import { Exclusions } from "../../../kv/bulk/reading/exclusions.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
-import type { ConfigFormat } from "../../../kv/formats/config/config-file.ts";
+import type { WrittenFormat } from "../../../kv/formats/config/config-file.ts";
 import type { EnvOptions } from "../../../kv/formats/config/env-writer.ts";
 import { ExportLines } from "../../../kv/formats/export-lines.ts";
 import { expiryOf } from "../../../kv/protocol/model/expiry.ts";
@@ -34,7 +34,7 @@ import type { RevisionOrTime } from "../time/time-text.ts";
 export interface ExportOptions extends ExcludeOptions, EnvOptions {
   readonly prefix?: string;
   readonly rawPrefix?: boolean;
-  readonly format?: ConfigFormat;
+  readonly format?: WrittenFormat;
   readonly withExpiring?: boolean;
   readonly strict?: boolean;
   readonly dir?: string;
@@ -175,7 +175,7 @@ class ExportOutput {
   }
 
   /** Returns the text of a configuration file. Expiring keys are left out by default, because its import would make them permanent. */
-  async readDocument(format: ConfigFormat, options: ExportOptions): Promise<string> {
+  async readDocument(format: WrittenFormat, options: ExportOptions): Promise<string> {
     const { findings } = this.source;
     const included: KvEntry[] = [];
     await this.read(true, async (entries) => {

@@ -15,24 +15,26 @@ export function addImport(program: Command, run: Runner): void {
     .command("import [files...]")
     .summary("Import keys from a file or a directory.")
     .description(
-      'Import lines such as {"key":"…","value":"…"}, the output of kv_client export, etcdctl get -w json or consul kv export, or the files of a directory. With --format, import a configuration file: {"db":{"host":"x"}} becomes the key db/host. A name that ends in .yaml, .yml or .env implies the format. Several configuration files are merged, and later ones win. To store a whole file under one key, use put KEY - < FILE.\n\nThe whole change is checked before the first write. Only keys that differ are written, so running the command again finishes an interrupted import.',
+      'Import lines such as {"key":"…","value":"…"}, the output of kv_client export, etcdctl get -w json or consul kv export, or the files of a directory. Or import a configuration file: {"db":{"host":"x"}} becomes the key db/host. Its format comes from --format, or from a name that ends in .yaml, .yml, .json, .env, .toml or .properties. Several configuration files are merged, and later ones win. To store a whole file under one key, use put KEY - < FILE.\n\nThe whole change is checked before the first write. Only keys that differ are written, so running the command again finishes an interrupted import.',
     )
     .addOption(
       new Option("--format <format>", "read a configuration file of this format").choices([
         "env",
         "json",
+        "properties",
+        "toml",
         "yaml",
       ] as const),
     )
     .option(
       "--document <number>",
-      "with --format=yaml, read this document of the file, counted from 1",
-      integerParser(1),
+      "read this document of a YAML or .properties file, counted from 1; later ones override earlier ones",
+      (text: string, earlier: readonly number[] | undefined) => [...(earlier ?? []), integerParser(1)(text)],
     )
     .addOption(
       new Option(
         "--references <meaning>",
-        "with --format=env, expand $NAME and $$ from the file's earlier lines, or keep them as text",
+        "with --format=env, expand $NAME and $$ from earlier lines and files, or keep them as text",
       ).choices(["expand", "text"] as const),
     )
     .option("--prefix <prefix>", "import only keys with this prefix; for a directory, the prefix of its keys")
@@ -63,6 +65,10 @@ export function addImport(program: Command, run: Runner): void {
       "--if-revision <revision>",
       "write nothing if a key of the import has changed after this revision, which a dry run prints",
       integerParser(0),
+    )
+    .option(
+      "--check <command>",
+      "give the resulting document to this shell command as JSON, and write only if it succeeds",
     )
     .addOption(strictOption())
     .option("--dry-run", "print the changes without making them")

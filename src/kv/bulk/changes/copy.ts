@@ -12,6 +12,7 @@ import { BulkError } from "../base/errors.ts";
 import { type PrefixChange, spanAround, startsWith, withPrefixChanged } from "../base/key-prefix.ts";
 import { readAhead } from "../base/streams.ts";
 import type { Change } from "../change.ts";
+import { MapConflicts } from "../checks/map-conflicts.ts";
 import { doublesSeparator, joinsNames, SiblingCheck } from "../checks/separators.ts";
 import type { MarkRules } from "../marks/mark-plan.ts";
 import {
@@ -58,19 +59,21 @@ export class Copy implements Change {
   readonly reader: StoreReader;
   readonly allowsBatches: boolean;
   readonly isRetried = true;
-  readonly unchanged: KvSpanOptions | undefined;
+  readonly unchanged: readonly KvSpanOptions[] | undefined;
   readonly markRules: MarkRules;
   private readonly request: CopyRequest;
   private readonly span: KvSpanOptions;
   /** False if the user may not read the marks of a single source key. Its target then keeps its own mark. */
   private knowsSourceMarks = true;
+  /** Set if the latest attempt is atomic, and so of a bounded size. */
+  private conflicts: MapConflicts | undefined;
 
   constructor(kv: KvClient, request: CopyRequest) {
     this.reader = new StoreReader(kv);
     this.request = request;
     this.allowsBatches = request.allowsBatches;
     this.span = request.isPrefix ? { prefix: request.from } : spanAround([request.from]);
-    this.unchanged = request.allowsBatches ? undefined : this.span;
+    this.unchanged = request.allowsBatches ? undefined : [this.span];
     const level = levelOf(request.to.toString());
     this.markRules = {
       describes: (directory) => this.knowsSourceMarks && directory.startsWith(level),
@@ -86,11 +89,15 @@ export class Copy implements Change {
     const { request } = this;
     const checksNames = request.isPrefix && !request.hasBinaryKeys;
     const checksPrefix = checksNames && !request.hasRawPrefix;
+    const mayBeDocument = !this.allowsBatches && !request.hasBinaryKeys && isUtf8(request.to);
+    this.conflicts = mayBeDocument ? new MapConflicts(this.reader, Buffer.alloc(0)) : undefined;
     const siblings = new SiblingCheck(checksPrefix ? request.from : undefined);
     for await (const page of readAhead(this.pairings(plan))) {
       for (const pairing of page) {
         const { source, key } = pairing;
         const isWritten = this.planKey(plan, pairing);
+        if (isWritten && pairing.replaced === undefined && isUtf8(key))
+          this.conflicts?.addCreated(key, source.value);
         if (!isWritten && request.isMove) plan.marks.record(source.key, "left");
         if (!source.isLock) siblings.add(source.key, isWritten);
         if (isWritten && checksPrefix && joinsNames(request, key)) plan.findings.add("joinedName", key);
@@ -102,6 +109,13 @@ export class Copy implements Change {
     siblings.report(plan.findings);
     await this.carryMarksAbove(plan);
     if (request.isMove) plan.marks.listed = [boundsOf(this.span)];
+  }
+
+  /** Ordinary keys may be both `a` and `a/b`. Only marks above the target show that they form a document. */
+  async review({ marks, findings }: Plan): Promise<void> {
+    const above = directoriesOf(this.request.to.toString()).filter((directory) => directory !== "");
+    const isDocument = above.some((directory) => marks.stored.parts.get(directory)?.length);
+    await this.conflicts?.report(marks, findings, isDocument ? "copiesOntoMap" : "besideMap");
   }
 
   /** Reports the source keys that another client created during a move in batches. */

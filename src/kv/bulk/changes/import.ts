@@ -6,7 +6,6 @@
  */
 import { isUtf8 } from "node:buffer";
 import type { KvEntry } from "../../client/keys/entries.ts";
-import type { Marks } from "../../document/marks.ts";
 import { marksOf } from "../../formats/config/config-marks.ts";
 import type { InputPair } from "../../formats/pair-file.ts";
 import type { KeySpan } from "../../protocol/arguments.ts";
@@ -28,6 +27,7 @@ import { includedRanges, pagesOfRanges } from "../reading/included-ranges.ts";
 import { type BulkClient, hasValue, type StoreReader, type Target } from "../reading/store-reader.ts";
 import type { OwnedRanges } from "../writing/isolated-write.ts";
 import type { Plan } from "../writing/plan.ts";
+import { type Judge, resultingDocument } from "./resulting-document.ts";
 
 export interface ImportRequest extends Selection {
   /** Whether to delete the permanent keys that the input shows to be absent. */
@@ -44,6 +44,8 @@ export interface ImportRequest extends Selection {
   readonly hasRawPrefix: boolean;
   /** Nothing is written if a key of the import has changed after this revision. */
   readonly ifRevision?: number | undefined;
+  /** Judges the resulting document. Nothing is written if that document changes before the first write. */
+  readonly judge?: Judge | undefined;
 }
 
 const CONCURRENT_LOOKUPS = 4;
@@ -52,8 +54,9 @@ const CONCURRENT_LOOKUPS = 4;
 export class Import implements Change {
   readonly reader: StoreReader;
   readonly allowsBatches = true;
-  readonly isRetried = true;
+  readonly isRetried: boolean;
   owned: OwnedRanges | undefined;
+  unchanged: readonly KeySpan[] | undefined;
   readonly markRules: MarkRules;
   private readonly source: ImportSource;
   private readonly request: ImportRequest;
@@ -74,6 +77,7 @@ export class Import implements Change {
     this.startRevision = startRevision;
     this.source = source;
     this.request = request;
+    this.isRetried = request.judge === undefined;
     this.input = new ImportInput(source, request);
     const { isConfigFile, rename, deletesOthers, exclusions, ifRevision } = request;
     const describes = (directory: string): boolean =>
@@ -119,14 +123,17 @@ export class Import implements Change {
     siblings.report(findings);
   }
 
-  async review({ findings, marks }: Plan): Promise<void> {
+  async review(plan: Plan): Promise<void> {
+    const { findings, marks } = plan;
     this.requireUnchanged(findings);
-    const prefix = this.request.rename.to.toString();
-    this.request.exclusions.reportUnmatched(findings);
-    const results = new Map<string, Marks>();
-    const get = (directory: string): Marks =>
-      results.getOrInsertComputed(prefix + directory, () => marks.resultIn(prefix + directory));
-    await this.conflicts?.report({ get }, findings);
+    const { exclusions, judge } = this.request;
+    exclusions.reportUnmatched(findings);
+    await this.conflicts?.report(marks, findings);
+    if (judge === undefined || findings.total("refused") > 0) return;
+    const { reader, input, scope } = this;
+    const ranges = await includedRanges(reader.kv, { prefix: scope }, (denied) => input.excludesAll(denied));
+    this.unchanged = ranges;
+    await judge(() => resultingDocument(reader, plan, scope, ranges));
   }
 
   /** The prefix to which the options limit the import. */

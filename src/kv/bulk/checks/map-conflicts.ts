@@ -1,17 +1,23 @@
 import { boundsOf } from "../../client/arguments/read-arguments.ts";
-import { isForbidden } from "../../client/calls/try-failure.ts";
 import { isPlaceholder, pathOf } from "../../document/document.ts";
 import { isMarksKey, type Marks } from "../../document/marks.ts";
-import { KV_KEY_MAX } from "../../gen/kv.ts";
-import type { Findings } from "../base/findings.ts";
+import { KV_KEY_MAX, KV_MAY_READ } from "../../gen/kv.ts";
+import type { Findings, Reason } from "../base/findings.ts";
+import { spanAround } from "../base/key-prefix.ts";
 import { BATCH_STEPS } from "../base/policy.ts";
-import type { StoreReader } from "../reading/store-reader.ts";
+import { ignoreUnreadable, type StoreReader } from "../reading/store-reader.ts";
+
+/** What a plan leaves behind. */
+interface Outcome {
+  resultIn(directory: string): Marks;
+  deletes(key: Buffer): boolean;
+}
 
 type AllMarks = Pick<ReadonlyMap<string, Marks>, "get">;
 
 /**
  * Finds the stored keys that would make a name both a value and a map, after which the prefix would hold no document. Only
- * the keys that an import creates can cause that. Keys in strings lack the document's prefix.
+ * the keys that a change creates can cause that. Unreadable keys are not checked. Keys in strings lack the document's prefix.
  */
 export class MapConflicts {
   private readonly reader: StoreReader;
@@ -33,23 +39,26 @@ export class MapConflicts {
     if (canHaveKeysBelow && !isPlaceholder(value.toString())) this.values.add(key);
   }
 
-  /** @param marks  the marks after the import, which show whether a slash starts a map */
-  async report(marks: AllMarks, findings: Findings): Promise<void> {
+  /** Call it when the plan has its marks, which show whether a slash starts a map. */
+  async report(plan: Outcome, findings: Findings, reason: Reason = "valueAndMap"): Promise<void> {
+    const results = new Map<string, Marks>();
+    const marks: AllMarks = {
+      get: (directory) =>
+        results.getOrInsertComputed(directory, () => plan.resultIn(this.prefix + directory)),
+    };
     try {
-      for await (const key of this.valuesAbove(marks)) findings.add("valueAndMap", key);
-      for await (const key of this.keysBelow(marks)) findings.add("valueAndMap", key);
+      for (const keys of [this.valuesAbove(marks), this.keysBelow(marks)])
+        for await (const key of keys) if (!plan.deletes(key)) findings.add(reason, key);
     } catch (error) {
-      // A user need not be able to read the keys around those of the import.
-      if (!isForbidden(error)) throw error;
+      ignoreUnreadable(error);
     }
   }
 
   private async *valuesAbove(marks: AllMarks): AsyncGenerator<Buffer, void> {
     const maps = new Set(this.examples.values().flatMap((key) => mapsAbove(key, marks)));
-    const unread = [...maps]
-      .sort()
-      .map((key) => this.storeKey(key))
-      .filter((key) => key.length > 0);
+    const unread: Buffer[] = [];
+    for (const key of [...maps].sort().map((map) => this.storeKey(map)))
+      if (key.length > 0 && (await this.reader.may(KV_MAY_READ, spanAround([key])))) unread.push(key);
     while (unread.length > 0)
       for (const entry of await this.reader.lookUp(unread.splice(0, BATCH_STEPS), { values: true }))
         if (entry !== undefined && !entry.isLock && !isPlaceholder(entry.value.toString())) yield entry.key;
@@ -63,13 +72,16 @@ export class MapConflicts {
     let lastRead: Buffer | undefined;
     for (const start of starts) {
       if (lastRead !== undefined && start.compare(lastRead) <= 0) continue;
-      const { entries, more } = await this.reader.firstPage({ start, end, limit: BATCH_STEPS });
+      const mayReadRest = await this.reader.may(KV_MAY_READ, { start, end });
+      const span = mayReadRest ? { start, end } : boundsOf({ prefix: start });
+      if (!(await this.reader.may(KV_MAY_READ, span))) continue;
+      const { entries, more } = await this.reader.firstPage({ ...span, limit: BATCH_STEPS });
       for (const { key, isLock } of entries) {
         const maps =
           isLock || isMarksKey(key) ? [] : mapsAbove(key.toString("utf8", this.prefix.length), marks);
         if (maps.some((map) => this.values.has(map))) yield key;
       }
-      if (!more) return;
+      if (!more && mayReadRest) return;
       lastRead = entries.at(-1)?.key;
     }
   }

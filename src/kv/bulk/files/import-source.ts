@@ -3,8 +3,9 @@
  * `openSource`, and then `ImportInput`.
  */
 import { createReadStream } from "node:fs";
-import { open, stat } from "node:fs/promises";
+import { open, readFile, stat } from "node:fs/promises";
 import { closing } from "../../../base/closing.ts";
+import { decodeText } from "../../../base/text-encoding.ts";
 import {
   type ConfigFormat,
   type ConfigLayer,
@@ -14,7 +15,8 @@ import {
 } from "../../formats/config/config-file.ts";
 import type { MarkedPath } from "../../formats/config/config-marks.ts";
 import type { ConfigPair } from "../../formats/config/flatten.ts";
-import { type InputPair, pairsOfFile } from "../../formats/pair-file.ts";
+import { FILE_BYTES_MAX } from "../../formats/config/limits.ts";
+import { type InputPair, isObjectOfDump, pairsOfFile } from "../../formats/pair-file.ts";
 import { refusal } from "../base/errors.ts";
 import { ScratchFile } from "../base/scratch-file.ts";
 import type { Exclusions } from "../reading/exclusions.ts";
@@ -94,6 +96,15 @@ export async function isExportFile(path: string): Promise<boolean> {
   for await (const [first] of pairsOfFile(createReadStream(path)))
     if (first !== undefined) return first.hasExportFormat === true;
   return false;
+}
+
+/** Whether a file begins with a JSON object that is no part of an export, or of another store's dump. */
+export async function isJsonDocument(path: string): Promise<boolean> {
+  const { firstNames } = await import("../../formats/config/json.ts");
+  // The dump of a larger store is no configuration file in any case.
+  if ((await stat(path)).size > FILE_BYTES_MAX) return false;
+  const names = firstNames(decodeText(await readFile(path)));
+  return names !== undefined && !isObjectOfDump(names);
 }
 
 /** @param files  the open files, which the source then owns */

@@ -98,6 +98,10 @@ export class MarkPlan {
     }
   }
 
+  deletes(key: Buffer): boolean {
+    return this.keys.deleted.has(key);
+  }
+
   /** Includes a directory that may have no recorded key, or that does not end with a slash, such as the prefix `app:`. */
   visit(directory: string): void {
     if (this.visited.add(Buffer.from(directory))) this.unread.push(directory);
@@ -115,7 +119,11 @@ export class MarkPlan {
     const isInside = directory.startsWith(from);
     // A key that is renamed within its level stays in its map, even if its name contains a slash.
     const isSibling = !isInside && levelOf(from) === levelOf(to);
-    const home = isInside ? to + directory.slice(from.length) : isSibling ? directory : levelOf(to);
+    // So does a name such as `example.com/team` whose target starts with `example.com/` too.
+    const nameStart = levelOf(from).slice(directory.length);
+    const keepsStart = (isSibling || !from.endsWith("/")) && `/${levelOf(to)}`.endsWith(`/${nameStart}`);
+    const level = levelOf(to).slice(0, levelOf(to).length - (keepsStart ? nameStart.length : 0));
+    const home = isInside ? to + directory.slice(from.length) : level;
     for (const [name, mark] of marks) {
       if (!(directory + nameOfEntry(name)).startsWith(from)) continue;
       const key = to + (directory + name).slice(from.length);

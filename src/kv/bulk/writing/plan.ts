@@ -6,9 +6,17 @@ import { KV_ITEM_MAX, KV_OPS_MAX } from "../../gen/kv.ts";
 import { expiryOf } from "../../protocol/model/expiry.ts";
 import { Findings } from "../base/findings.ts";
 import { CONCURRENT_BATCHES } from "../base/policy.ts";
-import { bytesOf, type PlannedStep, type Step, StepLog, type StoredValue, writesOf } from "../base/steps.ts";
+import {
+  bytesOf,
+  type PlannedStep,
+  type Step,
+  StepLog,
+  type StoredValue,
+  type Write,
+  writesOf,
+} from "../base/steps.ts";
 import { mapAhead } from "../base/streams.ts";
-import { MarkPlan, type MarkRules } from "../marks/mark-plan.ts";
+import { type MarkEdit, MarkPlan, type MarkRules } from "../marks/mark-plan.ts";
 import { writesOfEdits } from "../marks/mark-writer.ts";
 import type { StoreReader } from "../reading/store-reader.ts";
 import { KeptKeys } from "./kept-keys.ts";
@@ -112,9 +120,14 @@ export class Plan implements AsyncDisposable {
     return this.markWrites < markWrites;
   }
 
-  private countMarks(): void {
+  /** Returns the writes to keys of marks that the steps cause, together with some further edits. */
+  writesOfMarks(further: readonly MarkEdit[] = []): Write[] {
     const { stored, ofKeys, ofMaps } = this.marks;
-    const { writes } = writesOfEdits(stored, [...ofKeys.values(), ...ofMaps.values()].flat());
+    return writesOfEdits(stored, [...ofKeys.values(), ...ofMaps.values(), further].flat()).writes;
+  }
+
+  private countMarks(): void {
+    const writes = this.writesOfMarks();
     this.markWrites = writes.length;
     this.markBytes = writes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
   }

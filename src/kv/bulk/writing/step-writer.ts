@@ -80,15 +80,22 @@ export class StepWriter {
 
   /**
    * Applies all steps or none.
-   * @param unchanged  a key range that must be as it was at the plan's revision. This condition replaces the checks of
+   * @param unchanged  key ranges that must be as they were at the plan's revision. This condition replaces the checks of
    *   existing keys, and also detects new keys.
    */
-  writeAtomically(steps: readonly Step[], unchanged?: KvSpanOptions): Promise<void> {
+  writeAtomically(steps: readonly Step[], unchanged?: readonly KvSpanOptions[]): Promise<void> {
     return this.commit(steps, (txn) => {
       if (unchanged === undefined) return addChecks(txn, steps);
-      txn.if(unchanged).isUnchangedSince(this.plan.revision);
+      for (const span of unchanged) txn.if(span).isUnchangedSince(this.plan.revision);
       for (const { key, modRevision } of steps) if (modRevision === 0) txn.if(key).hasRevision(0);
     });
+  }
+
+  /** @throws KvConditionsError unless the key ranges are as they were at the plan's revision */
+  async requireUnchanged(spans: readonly KvSpanOptions[]): Promise<void> {
+    const txn = this.reader.kv.txn();
+    for (const span of spans) txn.if(span).isUnchangedSince(this.plan.revision);
+    await txn.commit();
   }
 
   /** Applies all steps or none, with the conditions of `guard` in addition to their own. */

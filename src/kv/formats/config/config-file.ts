@@ -1,5 +1,5 @@
 /**
- * This folder turns `.env`, JSON and YAML files into keys, for `import --format`. Each parser builds the tree of
+ * This folder turns `.env`, JSON, YAML, TOML and `.properties` files into keys, for `import --format`. Each parser builds the tree of
  * `config-tree.ts`, and `flatten.ts` derives the keys from it. `config-writer.ts` goes the other way. Start reading at `pairsOfConfig`.
  */
 
@@ -13,7 +13,8 @@ import { type ConfigPair, flatten } from "./flatten.ts";
 import { checkVariables, mergeLayers } from "./layers.ts";
 import { FILE_BYTES_MAX } from "./limits.ts";
 
-export type ConfigFormat = "env" | "json" | "yaml";
+export type WrittenFormat = "env" | "json" | "yaml";
+export type ConfigFormat = WrittenFormat | "properties" | "toml";
 
 export type { ConfigOptions };
 
@@ -22,6 +23,8 @@ export interface ConfigLayer {
   readonly file: string;
   readonly format: ConfigFormat;
   readonly chunks: AsyncIterable<Uint8Array>;
+  /** The positions of the file's documents, if it has several. Each is a layer. */
+  readonly documents?: readonly number[] | undefined;
 }
 
 /** Parses text whose lines end with a line feed. Returns undefined if it has only blank lines and comments. */
@@ -31,6 +34,8 @@ type Parser = (text: string, options: ConfigOptions) => ConfigNode | undefined;
 const PARSERS: Readonly<Record<ConfigFormat, () => Promise<Parser>>> = {
   env: async () => (await import("./env.ts")).parseEnv,
   json: async () => (await import("./json.ts")).parseJson,
+  properties: async () => (await import("./properties.ts")).parseProperties,
+  toml: async () => (await import("./toml.ts")).parseToml,
   yaml: async () => (await import("./yaml.ts")).parseYaml,
 };
 
@@ -43,7 +48,14 @@ export async function pairsOfConfig(
   format: ConfigFormat,
   options: ConfigOptions = {},
 ): Promise<ConfigPair[] | undefined> {
-  const text = await textOf(chunks);
+  return pairsOfText(await textOf(chunks), format, options);
+}
+
+async function pairsOfText(
+  text: string,
+  format: ConfigFormat,
+  options: ConfigOptions,
+): Promise<ConfigPair[] | undefined> {
   const parse = await PARSERS[format]();
   const root = parse(text, options);
   if (root === undefined) return undefined;
@@ -55,6 +67,7 @@ export async function pairsOfConfig(
 /**
  * Returns the keys and values of several files, of which the later ones win.
  * @param allowsBlank  whether a file may be blank. A failed program may have left it so, and its overrides would be undone.
+ *   A later file may always have only comments.
  * @throws LineError
  */
 export async function pairsOfLayers(
@@ -63,14 +76,21 @@ export async function pairsOfLayers(
   allowsBlank: boolean,
 ): Promise<ConfigPair[]> {
   const parsed: ConfigPair[][] = [];
-  for (const { file, format, chunks } of layers) {
-    const pairs = await pairsOfConfig(chunks, format, options).catch((error: unknown) => {
+  const inherited = new Map<string, string>();
+  for (const { file, format, chunks, documents = [undefined] } of layers)
+    try {
+      const text = await textOf(chunks);
+      for (const document of documents) {
+        const pairs = await pairsOfText(text, format, { ...options, document, inherited });
+        const isOverride = parsed.length > 0 && /\S/.test(text);
+        if (pairs === undefined && !isOverride && !allowsBlank)
+          throw new LineError(1, "the file is empty", "acceptBlank");
+        for (const { key, value } of pairs ?? []) inherited.set(key.toString(), value.toString());
+        parsed.push(pairs?.map((pair) => ({ ...pair, file })) ?? []);
+      }
+    } catch (error) {
       throw error instanceof LineError ? error.inFile(file) : error;
-    });
-    if (pairs === undefined && !allowsBlank)
-      throw new LineError(1, "the file is empty", "acceptBlank").inFile(file);
-    parsed.push(pairs?.map((pair) => ({ ...pair, file })) ?? []);
-  }
+    }
   const merged = mergeLayers(parsed);
   checkPaths(merged);
   checkVariables(merged, new Set(layers.filter(({ format }) => format === "env").map(({ file }) => file)));

@@ -5,7 +5,7 @@ import { DocumentError } from "../../document/document-error.ts";
 import { indentJson, jsonOfDocument } from "../../document/document-json.ts";
 import { marksKeys } from "../../document/marks.ts";
 import { LineError } from "../line-error.ts";
-import { type ConfigFormat, pairsOfConfig } from "./config-file.ts";
+import { pairsOfConfig, type WrittenFormat } from "./config-file.ts";
 import { marksOf } from "./config-marks.ts";
 import { type EnvOptions, hasOnlyWrittenLines, writeEnv } from "./env-writer.ts";
 import type { ConfigPair } from "./flatten.ts";
@@ -13,7 +13,7 @@ import type { ConfigPair } from "./flatten.ts";
 /** @throws DocumentError if the format cannot hold the document */
 export async function textOfDocument(
   document: DocumentMap,
-  format: ConfigFormat,
+  format: WrittenFormat,
   options: EnvOptions = {},
 ): Promise<string> {
   switch (format) {
@@ -36,7 +36,7 @@ export function documentOfConfig(pairs: readonly ConfigPair[]): DocumentMap {
 /** Whether a file is exactly as `textOfDocument` writes it, so that it has no comments or layout to lose. */
 export async function hasWrittenForm(
   content: Buffer,
-  format: ConfigFormat,
+  format: WrittenFormat,
   { reader }: EnvOptions = {},
 ): Promise<boolean> {
   // The parser follows Compose, so it cannot read what is written for the other readers.

@@ -1,7 +1,7 @@
 /** Reads `$NAME`, `${NAME}` and `$$` in a `.env` file. Docker Compose expands them, but `docker run` and `dotenv` do not. */
 import { LineError } from "../line-error.ts";
 import type { References } from "./config-options.ts";
-import { type ConfigMap, type ConfigScalar, quoteName } from "./config-tree.ts";
+import { quoteName } from "./config-tree.ts";
 import type { SizeBudget } from "./limits.ts";
 
 /** Matches an escape, `$$`, or a reference with or without braces. */
@@ -20,13 +20,13 @@ export interface WrittenValue {
 
 /**
  * Resolves the escapes and references of a value.
- * @param earlier  the entries before the value. The environment is never read, so a file means the same on every machine.
+ * @param earlier  the values of earlier lines and layers. The environment is never read, so a file means the same on every machine.
  * @throws LineError, whose message has no part of the value, because a password can look like a reference
  */
 export function resolveValue(
   { name, line, text, hasEscapes }: WrittenValue,
   references: References | undefined,
-  earlier: ConfigMap,
+  earlier: ReadonlyMap<string, string>,
   budget: SizeBudget,
 ): string {
   const subject = `the value of ${quoteName(name)}`;
@@ -49,11 +49,16 @@ export function resolveValue(
 }
 
 /** Many passwords contain a `$`. Without braces, only a name in capitals or one of the file is likely to be a reference. */
-function isProbablyText(special: string, earlier: ConfigMap): boolean {
-  return /^\$[\p{L}_]/u.test(special) && /\p{Ll}/u.test(special) && !earlier.entries.has(special.slice(1));
+function isProbablyText(special: string, earlier: ReadonlyMap<string, string>): boolean {
+  return /^\$[\p{L}_]/u.test(special) && /\p{Ll}/u.test(special) && !earlier.has(special.slice(1));
 }
 
-function expand(reference: string, earlier: ConfigMap, subject: string, line: number): string {
+function expand(
+  reference: string,
+  earlier: ReadonlyMap<string, string>,
+  subject: string,
+  line: number,
+): string {
   const parts = reference.startsWith("${") ? BRACED.exec(reference)?.groups : { name: reference.slice(1) };
   if (parts === undefined)
     throw new LineError(
@@ -61,11 +66,11 @@ function expand(reference: string, earlier: ConfigMap, subject: string, line: nu
       `${subject} has an unsupported reference; write \${NAME}, \${NAME:-default} or \${NAME-default}, with plain text as the default`,
     );
   const { name, operator, fallback }: Partial<Record<string, string>> = parts;
-  const value = (earlier.entries.get(name!)?.value as ConfigScalar | undefined)?.text;
+  const value = earlier.get(name!);
   const expanded = value === undefined || (value === "" && operator === ":-") ? fallback : value;
   if (expanded !== undefined) return expanded;
   throw new LineError(
     line,
-    `${subject} refers to a name that no earlier line sets; set it there, or write $$ if the $ is text`,
+    `${subject} refers to a name that no earlier line or file sets; set it there, or write $$ if the $ is text`,
   );
 }

@@ -25,10 +25,11 @@ const UNQUOTED = /([^\n]*)\n?/y;
 const PROPERTIES_ESCAPE = /\\(?:[:=#!]|u[\da-fA-F]{4})/;
 
 /** @throws LineError, whose message contains no value, because the file often holds passwords */
-export function parseEnv(text: string, { references }: ConfigOptions): ConfigMap | undefined {
+export function parseEnv(text: string, { references, inherited }: ConfigOptions): ConfigMap | undefined {
   const scanner = new Scanner(text);
   const budget = new SizeBudget();
   const map = emptyMap(1);
+  const earlier = new Map(inherited);
   while (!scanner.isAtEnd) {
     if (scanner.take(END_OF_LINE) !== undefined) continue;
     const { line } = scanner;
@@ -43,12 +44,13 @@ export function parseEnv(text: string, { references }: ConfigOptions): ConfigMap
     if (quote === undefined && name.includes(".") && PROPERTIES_ESCAPE.test(written))
       throw new LineError(
         line,
-        `the value of ${quoteName(name)} has an escape of a .properties file, which is another format; convert the file to YAML or JSON, or put the value in single quotes`,
+        `the value of ${quoteName(name)} has an escape of a .properties file, which is another format; import it as such a file, or put the value in single quotes`,
       );
     const isLiteral = quote === "'" || quote === "`";
     const value = isLiteral
       ? written
-      : resolveValue({ name, line, text: written, hasEscapes: quote === '"' }, references, map, budget);
+      : resolveValue({ name, line, text: written, hasEscapes: quote === '"' }, references, earlier, budget);
+    earlier.set(name, value);
     addEntry(map, { name, line, value: { kind: "untyped", line, text: value } });
   }
   return map.entries.size === 0 ? undefined : map;

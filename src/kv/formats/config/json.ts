@@ -2,7 +2,7 @@
  * Parses JSON files, which may have comments and trailing commas. `JSON.parse` would also round long numbers, turn 1.10 into
  * 1.1, and hide repeated names.
  */
-import { printParseErrorCode, visit } from "jsonc-parser";
+import { createScanner, printParseErrorCode, visit } from "jsonc-parser";
 import { addEntry, type ConfigList, type ConfigMap, type ConfigNode, emptyMap } from "./config-tree.ts";
 import { DEPTH_MAX, SizeBudget, tooDeep } from "./limits.ts";
 import { syntaxError } from "./syntax-error.ts";
@@ -56,6 +56,25 @@ export function parseJson(text: string): ConfigNode | undefined {
     { allowTrailingComma: true, allowEmptyContent: true },
   );
   return tree.root;
+}
+
+/** Returns the names of the object with which some JSON begins, or undefined if it begins otherwise. It may be cut off. */
+export function firstNames(text: string): Set<string> | undefined {
+  const scanner = createScanner(text, true);
+  const next = (): string => {
+    scanner.scan();
+    return text.slice(scanner.getTokenOffset(), scanner.getPosition());
+  };
+  if (next() !== "{") return undefined;
+  const names = new Set<string>();
+  let previous = "";
+  for (let depth = 1, token = next(); depth > 0 && token !== ""; token = next()) {
+    if (token === ":" && depth === 1) names.add(previous);
+    if (token === "{" || token === "[") depth += 1;
+    if (token === "}" || token === "]") depth -= 1;
+    previous = scanner.getTokenValue();
+  }
+  return names;
 }
 
 /** Builds the tree from the parser's events. */

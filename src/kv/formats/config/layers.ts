@@ -8,7 +8,7 @@ type Level = Map<string, Level | ConfigPair>;
 /** Merges the pairs of several files. Maps are merged name by name, and any other value replaces what an earlier file has. */
 export function mergeLayers(layers: readonly (readonly ConfigPair[])[]): ConfigPair[] {
   const root: Level = new Map();
-  for (const pair of layers.flat()) {
+  for (const pair of withoutRespelled(layers)) {
     const level = pair.names.slice(0, -1).reduce(innerLevel, root);
     const name = pair.names.at(-1)!;
     if (!(isEmptyMap(pair) && level.get(name) instanceof Map)) level.set(name, pair);
@@ -33,6 +33,21 @@ export function checkVariables(merged: readonly ConfigPair[], envFiles: Readonly
       `${name} and ${otherName} in ${other.file} are different keys, so neither replaces the other, but both are the variable ${quoteName(variable)}; write ${otherName} as the name on this line`,
     ).inFile(entry.file);
   }
+}
+
+/**
+ * Leaves out the pairs that a later layer replaces under another spelling. As in Spring, the name `a.b` is also `b` in
+ * the map `a`, and a name such as `hosts[0]` replaces the whole list `hosts`.
+ */
+function withoutRespelled(layers: readonly (readonly ConfigPair[])[]): ConfigPair[] {
+  const settingOf = ({ names }: ConfigPair): string => names.join(".").replace(/\[\d+\].*/s, "");
+  const replaced = new Set<string>();
+  const kept: ConfigPair[][] = [];
+  for (const pairs of layers.toReversed()) {
+    kept.unshift(pairs.filter((pair) => !replaced.has(settingOf(pair))));
+    for (const pair of pairs) if (!isEmptyMap(pair)) replaced.add(settingOf(pair));
+  }
+  return kept.flat();
 }
 
 function innerLevel(level: Level, name: string): Level {

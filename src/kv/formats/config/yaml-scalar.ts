@@ -19,6 +19,11 @@ const OTHER_TYPES: readonly { readonly spellings: readonly RegExp[]; readonly pr
       "in a list, yes, no, on and off are strings in YAML 1.2, but booleans in YAML 1.1; write true or false, or add quotes",
   },
   {
+    spellings: [/^[+-]?0[0-7]+$/],
+    problem:
+      "in a list, a number with a leading zero is octal in YAML 1.1, so Kubernetes and Helm read 0644 as 420, but decimal in YAML 1.2; write the decimal number that you mean, or add quotes if it is text",
+  },
+  {
     spellings: [
       /^[+-]?(?:\d[\d_]*(?:\.[\d_]*)?|\.\d[\d_]*)(?:[eE][+-]?\d+)?$/,
       /^[+-]?0(?:b[01_]+|o[0-7]+|x[\da-fA-F_]+)$/,
@@ -27,7 +32,7 @@ const OTHER_TYPES: readonly { readonly spellings: readonly RegExp[]; readonly pr
       /^(?:[+-]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN))$/,
     ],
     problem:
-      "in a list, a value such as +1, 007, 0x10 or 1:30 could be a number or a string; write the number as in JSON, or add quotes",
+      "in a list, a value such as +1, 09, 0x10 or 1:30 could be a number or a string; write the number as in JSON, or add quotes",
   },
 ];
 const TAG_IN_LIST = "in a list, a value cannot have this tag; write the value as in JSON, without the tag";

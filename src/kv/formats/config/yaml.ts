@@ -16,14 +16,8 @@ import {
 } from "yaml";
 import { LineError } from "../line-error.ts";
 import type { ConfigOptions } from "./config-options.ts";
-import {
-  addEntry,
-  type ConfigEntry,
-  type ConfigMap,
-  type ConfigNode,
-  emptyMap,
-  quoteName,
-} from "./config-tree.ts";
+import { addEntry, type ConfigEntry, type ConfigMap, type ConfigNode, emptyMap } from "./config-tree.ts";
+import { chooseDocument, type FileDocument } from "./documents.ts";
 import { DEPTH_MAX, SizeBudget, tooDeep, VALUES_MAX } from "./limits.ts";
 import { syntaxError } from "./syntax-error.ts";
 import { mayHaveType, STRING_TAGS, scalarOf } from "./yaml-scalar.ts";
@@ -46,13 +40,24 @@ const COMMENT_IN_JSON = /(?<!:)\/\/|\/\*/;
 const COMMENT_IN_YAML = /(?:^|\s)(?:\/\/|\/\*+)\s/;
 /** Matches a name that follows a comment, or that was commented out. */
 const COMMENT_BEFORE_NAME = /^(?:\/\/|\/\*[^*/].*?\*\/)/;
+/** The library's messages that quote the file, which may hold a password there, and what replaces them. */
+const QUOTING_MESSAGES: readonly (readonly [RegExp, string])[] = [
+  [/^Plain value cannot start/, "a value starts with a reserved character; write the value in quotes"],
+  [/^Block scalar header includes/, "text follows a | or > on its line; write the value in quotes"],
+  [/^Invalid escape sequence/, "a backslash starts no valid escape; write it twice, or use single quotes"],
+  [
+    /^(?:Could not resolve|Not a valid|Verbatim|The .* tag has no|URIError|URI malformed)/,
+    "a tag is invalid; if it is text, write it in quotes",
+  ],
+  [/^Not a YAML token/, "unexpected text"],
+];
 const NOT_A_COMMENT =
   "// and /* start no comment in YAML, so they would become part of a key or value; start a comment with #, or put the text in quotes";
 
 /** @throws LineError */
 export function parseYaml(text: string, { document: position }: ConfigOptions): ConfigNode | undefined {
   const lines = new LineCounter();
-  const document = chosenDocument(text, lines, position);
+  const { document } = chooseDocument(validDocuments(text, lines), position) ?? {};
   if (document === undefined) return undefined;
   const isLikeJson =
     STARTS_LIKE_JSON.test(text) || (isMap(document.contents) && document.contents.flow === true);
@@ -61,37 +66,15 @@ export function parseYaml(text: string, { document: position }: ConfigOptions): 
   return root.kind === "null" ? undefined : root;
 }
 
-/** Checks the syntax of every document, and returns the document to read. */
-function chosenDocument(
+function* validDocuments(
   text: string,
   lines: LineCounter,
-  position: number | undefined,
-): Document.Parsed | undefined {
-  let chosen: Document.Parsed | undefined;
-  let count = 0;
+): Generator<FileDocument & { document: Document.Parsed }, void> {
   for (const document of documentsOf(text, lines)) {
-    count += 1;
     const [error] = document.errors;
-    if (error !== undefined) {
-      const advice = error.code === "BAD_SCALAR_START" ? "; write the value in quotes" : "";
-      throw notYaml(text, lines.linePos(error.pos[0]).line, error.message + advice);
-    }
-    const isWanted = position === undefined ? hasContent(document) : count === position;
-    if (!isWanted) continue;
-    if (chosen !== undefined)
-      throw new LineError(
-        lines.linePos(document.range[0]).line,
-        `a second YAML document starts here, which is number ${count}`,
-        "chooseDocument",
-      );
-    chosen = document;
+    if (error !== undefined) throw notYaml(text, lines.linePos(error.pos[0]).line, error.message);
+    yield { document, line: lines.linePos(document.range[0]).line, hasContent: hasContent(document) };
   }
-  if (position !== undefined && position > count)
-    throw new LineError(
-      1,
-      `the document's number must be at most ${count}, the number of documents in the file; got ${position}`,
-    );
-  return chosen;
 }
 
 function hasContent({ contents }: Document.Parsed): boolean {
@@ -112,7 +95,8 @@ function* documentsOf(text: string, lines: LineCounter): Generator<Document.Pars
   }
 }
 
-function notYaml(text: string, line: number, problem: string): LineError {
+function notYaml(text: string, line: number, message: string): LineError {
+  const [, problem = message] = QUOTING_MESSAGES.find(([start]) => start.test(message)) ?? [];
   const remedy = STARTS_LIKE_JSON.test(text) ? "readAsJson" : undefined;
   return syntaxError(
     text,
@@ -166,7 +150,7 @@ class Converter {
     if (tag !== undefined && !TYPE_TAGS.includes(tag))
       throw new LineError(
         line,
-        `the tag ${quoteName(tag)} is not supported; write the value itself, in quotes`,
+        "a value starts with !, which begins a tag that is not supported; write the value itself, in quotes",
       );
     if (!isName && isScalar(node) && node.type === "PLAIN" && this.comment.test(node.source))
       throw new LineError(line, NOT_A_COMMENT, "readAsJson");
@@ -189,7 +173,7 @@ class Converter {
     if (node !== undefined) return node;
     throw new LineError(
       line,
-      `the alias ${quoteName(`*${name}`)} does not refer to a value that ends before it; if it is text, write it in quotes`,
+      "a value starts with *, but is no alias of a value that ends before it; if it is text, write it in quotes",
     );
   }
 

@@ -1,6 +1,10 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { type ConfigFormat, pairsOfConfig } from "../../../../src/kv/formats/config/config-file.ts";
+import {
+  type ConfigFormat,
+  pairsOfConfig,
+  type WrittenFormat,
+} from "../../../../src/kv/formats/config/config-file.ts";
 import type { References } from "../../../../src/kv/formats/config/config-options.ts";
 import { DEPTH_MAX, FILE_BYTES_MAX } from "../../../../src/kv/formats/config/limits.ts";
 import { LineError } from "../../../../src/kv/formats/line-error.ts";
@@ -24,7 +28,7 @@ async function readEnv(text: string, references: References): Promise<string[]> 
   return pairs!.map(({ value }) => String(value));
 }
 
-const SAMPLES: Record<ConfigFormat, [text: string, pairs: Record<string, string>]> = {
+const SAMPLES: Record<WrittenFormat, [text: string, pairs: Record<string, string>]> = {
   env: [
     String.raw`# comment
 export VERSION=1.10
@@ -168,8 +172,8 @@ test("a mistake is named with its line", async () => {
     ["json", '{\n"a":"\\ud800"}', 2, /not Unicode/],
     ["json", "\n[1]", 2, /found a list/],
     ["yaml", "1: a\n'1': b", 2, /"1" occurs twice/],
-    ["yaml", "a: 1\n---\nb: 2", 2, /second YAML document/],
-    ["yaml", "---\na: 1\n...\nb: 2", 4, /second YAML document/],
+    ["yaml", "a: 1\n---\nb: 2", 2, /second document/],
+    ["yaml", "---\na: 1\n...\nb: 2", 4, /second document/],
     ["yaml", "a:\n\tb: 1", 2, /not YAML: Tabs/],
     ["yaml", "a: @project.version@", 1, /write the value in quotes/],
     ["yaml", "a:\n\u00a0\u00a0b: 1", 2, /indented with a no-break space/],
@@ -177,11 +181,11 @@ test("a mistake is named with its line", async () => {
     ["json", "```json\n{}\n```", 1, /Markdown/],
     ["json", "{\n“a”: 1}", 2, /typographic/],
     ["yaml", "a: 1\n]", 2, /not YAML/],
-    ["yaml", "a: 1\nb: !include other.yaml", 2, /"!include" is not supported/],
-    ["yaml", "a: 1\nb: !!binary YQ==", 2, /"!!binary" is not supported/],
+    ["yaml", "a: 1\nb: !include other.yaml", 2, /a tag that is not supported/],
+    ["yaml", "a: 1\nb: !!binary YQ==", 2, /a tag that is not supported/],
     ["yaml", "a: 1\nb: {{ name }}", 2, /placeholder/],
     ["yaml", "a: 1\nb: *.txt", 2, /write it in quotes/],
-    ["yaml", "a: &x 1\nb: &x\n  c: *x", 3, /alias "\*x"/],
+    ["yaml", "a: &x 1\nb: &x\n  c: *x", 3, /is no alias/],
     ["yaml", "a: 1\n<<: text", 2, /needs a map/],
     ["yaml", "A=1\nB=2", 1, /single value.*checkConfigFormat/],
   ] as const)

@@ -6,9 +6,9 @@ import { parse } from "yaml";
 import { documentOf } from "../../../../src/kv/document/document.ts";
 import { DocumentError } from "../../../../src/kv/document/document-error.ts";
 import {
-  type ConfigFormat,
   pairsOfConfig,
   pairsOfLayers,
+  type WrittenFormat,
 } from "../../../../src/kv/formats/config/config-file.ts";
 import {
   documentOfConfig,
@@ -25,14 +25,14 @@ const chunksOf = (text: string): Readable => Readable.from(Buffer.from(text));
 
 async function converted(
   text: string,
-  from: ConfigFormat,
-  to: ConfigFormat,
+  from: WrittenFormat,
+  to: WrittenFormat,
   reader?: EnvReader,
 ): Promise<string> {
   return textOfDocument(documentOfConfig((await pairsOfConfig(chunksOf(text), from))!), to, { reader });
 }
 
-function written(value: string, format: ConfigFormat): Promise<string> {
+function written(value: string, format: WrittenFormat): Promise<string> {
   return textOfDocument(documentOf("", [{ key: Buffer.from("A"), value: Buffer.from(value) }]), format, {
     reader: "compose",
   });
@@ -155,7 +155,7 @@ test("layers merge their maps, and any other value replaces the earlier one", ()
 
 test("a .env layer must name the key that it replaces", async () => {
   const base = ["yaml", "db: {host: dev}"] as const;
-  const pairsOf = (...layers: (readonly [ConfigFormat, string])[]) =>
+  const pairsOf = (...layers: (readonly [WrittenFormat, string])[]) =>
     pairsOfLayers(
       layers.map(([format, text]) => ({ file: `a.${format}`, format, chunks: chunksOf(text) })),
       {},
@@ -172,7 +172,6 @@ test("a .env layer must name the key that it replaces", async () => {
   }
   const accepted = await pairsOf(base, ["env", "db/host=prod\nDB_PORT=1"]);
   assert.is(await textOfDocument(documentOfConfig(accepted), "env"), "DB_HOST=prod\nDB_PORT=1\n");
-  assert.is((await pairsOf(base, ["json", '{"db.host": 2}'])).length, 2);
 });
 
 test.run();

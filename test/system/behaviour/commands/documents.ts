@@ -384,7 +384,7 @@ export const DOCUMENTS: CommandTests = {
       ["base.yaml blank.yaml", "blank.yaml:1: the file is empty"],
       ["base.yaml old.yaml", "only configuration files"],
       ["app.properties --format=env", "is a .properties file"],
-      ["app.toml", "is a .toml file"],
+      ["app.toml --format=env", "is a .toml file"],
     ] as const)
       assert.match((await exitsWith(2, site, importing(names))).stderr, problem);
     const result = JSON.parse(await output(site, `${importing("base.yaml prod.json")} --output=json`));
