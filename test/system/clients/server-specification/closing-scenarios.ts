@@ -115,15 +115,20 @@ export const CLOSING_SCENARIOS: Scenarios = {
   },
 
   async "Dropped one-way calls: the process ends behind a stuck handler"(serve, language) {
-    const server = await serve({ stopMs: 50 });
-    const client = await server.connect();
-    const reset = once(client.socket, "error");
-    const hold = call(SPEC_HOLD, opaque(Buffer.from(server.releasePath)));
-    client.send(concat(record(hold), record(call(SPEC_POST, words(1)))));
-    await until(() => server.program.stdout().includes("holding"), "the handler runs");
-    server.program.process.kill(language === "typescript" ? "SIGTERM" : "SIGKILL");
-    await client.untilClosed();
-    assert.is((await Promise.race([reset, []]))[0]?.code, "ECONNRESET");
+    const signals: NodeJS.Signals[] = language === "typescript" ? ["SIGTERM", "SIGKILL"] : ["SIGKILL"];
+    for (const signal of signals) {
+      const server = await serve({ stopMs: 50 });
+      const client = await server.connect();
+      const reset = once(client.socket, "error");
+      const hold = call(SPEC_HOLD, opaque(Buffer.from(server.releasePath)));
+      client.send(concat(record(hold), record(call(SPEC_POST, words(1)))));
+      await until(() => server.program.stdout().includes("holding"), "the handler runs");
+      // The reply shows that the server has finished the turn in which it read both calls.
+      await (await server.connect()).exchange(call(SPEC_ADD, words(0)));
+      server.program.process.kill(signal);
+      await client.untilClosed();
+      assert.is((await Promise.race([reset, []]))[0]?.code, "ECONNRESET");
+    }
   },
 
   async "Dropped one-way calls: none, if the server stops after the last"(serve, language) {
