@@ -1229,7 +1229,7 @@ struct kv_client_use {
     unsigned int http_connections;
     unsigned int watches;           /* the key ranges in the watch requests that are waiting now */
     unsigned int lock_waiters;
-    double calls_per_second;        /* calls that were served */
+    double calls_per_second;        /* calls that were served or refused */
     double bytes_per_second;        /* requests and responses */
     unsigned hyper refusals;        /* calls that were denied, or failed at a limit or for lack of a quorum, since it
                                        was first listed */

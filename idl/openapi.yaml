@@ -78,6 +78,14 @@ paths:
             description: "Keeps the key's expiry. A missing key is not created: the status is 409, or 412 if the request has a precondition.",
             schema: { type: boolean },
           }
+        - name: type
+          in: query
+          description: The value's type in its document. The status is 400 if the value cannot have it.
+          schema: { $ref: "#/components/schemas/ValueType" }
+        - name: typeAt
+          in: query
+          description: Gives the key the type and the place in its document that it had at this revision.
+          schema: { type: integer, minimum: 1 }
         - $ref: "#/components/parameters/ifMatch"
         - $ref: "#/components/parameters/ifNoneMatch"
         - $ref: "#/components/parameters/idempotencyKey"
@@ -106,6 +114,7 @@ paths:
         - $ref: "#/components/parameters/prefix"
         - $ref: "#/components/parameters/withLocks"
         - $ref: "#/components/parameters/withoutLocks"
+        - $ref: "#/components/parameters/withoutMarks"
         - {
             name: separator,
             in: query,
@@ -165,6 +174,7 @@ paths:
         - $ref: "#/components/parameters/prefix"
         - $ref: "#/components/parameters/withLocks"
         - $ref: "#/components/parameters/withoutLocks"
+        - $ref: "#/components/parameters/withoutMarks"
         - name: separator
           in: query
           description: A single byte that groups keys into levels. The search then examines a level's name instead of its keys.
@@ -220,6 +230,110 @@ paths:
                     }
                   cutOff: { type: boolean, description: True if older changes may have been compacted. }
         default: { $ref: "#/components/responses/Problem" }
+  /types/{key}:
+    parameters:
+      - $ref: "#/components/parameters/pathKey"
+      - $ref: "#/components/parameters/queryKey"
+    get:
+      operationId: getType
+      summary: Show the type that a key has in its document
+      parameters:
+        - $ref: "#/components/parameters/revision"
+      responses:
+        "200":
+          description: The facts about the key, which need not exist.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [hasMarks, holdsMarks]
+                properties:
+                  type:
+                    $ref: "#/components/schemas/ValueType"
+                    description: Absent if the key does not exist, or if its value is not text.
+                  hasMarks:
+                    { type: boolean, description: Whether the key's directory or one above it records types. }
+                  holdsMarks: { type: boolean, description: Whether the key itself records types. }
+                  conflict:
+                    $ref: "#/components/schemas/UndoKey"
+                    description: If the key does not exist, a key beside which it would be both a value and a map.
+        default: { $ref: "#/components/responses/Problem" }
+  /documents/{prefix}:
+    parameters:
+      - $ref: "#/components/parameters/pathPrefix"
+      - $ref: "#/components/parameters/queryPrefix"
+      - $ref: "#/components/parameters/readableOnly"
+      - name: format
+        in: query
+        description: An alternative to the header Accept or Content-Type.
+        schema: { enum: [json, yaml] }
+      - $ref: "#/components/parameters/ifMatch"
+      - $ref: "#/components/parameters/ifNoneMatch"
+    get:
+      operationId: getDocument
+      summary: Read the keys under a prefix as one document
+      description: The status is 404 if the prefix has no values, and 409 if its keys form no document.
+      parameters:
+        - name: metadata
+          in: query
+          description: Returns JSON with `revision`, `etag` and `settings`, a list of each `key` with its `value` and `type`.
+          schema: { type: boolean }
+        - name: waitMs
+          in: query
+          description: Waits this long for a change before it responds with status 304 or 404.
+          schema: { type: integer, minimum: 0, maximum: 60000, default: 0 }
+        - $ref: "#/components/parameters/revision"
+        - $ref: "#/components/parameters/serializable"
+      responses:
+        "200":
+          description: The document. The default format is JSON.
+          headers:
+            ETag:
+              {
+                description: It changes with any key of the document. Both formats have the same.,
+                schema: { type: string },
+              }
+          content:
+            application/json: { schema: { type: object } }
+            application/yaml: { schema: { type: object } }
+        "304": { description: The document matches If-None-Match. }
+        default: { $ref: "#/components/responses/Problem" }
+    put:
+      operationId: putDocument
+      summary: Replace a document
+      description: Writes the values that differ and deletes the other keys, in one transaction. Keys with a lease stay.
+      parameters:
+        - $ref: "#/components/parameters/dryRun"
+        - $ref: "#/components/parameters/idempotencyKey"
+      requestBody:
+        required: true
+        description: A map of up to 512 KiB and 5,000 values.
+        content:
+          application/json: { schema: { type: object } }
+          application/yaml: { schema: { type: object } }
+      responses:
+        "200": { $ref: "#/components/responses/DocumentChange" }
+        default: { $ref: "#/components/responses/Problem" }
+  /rollback/{prefix}:
+    post:
+      operationId: rollBack
+      summary: Return a document to an earlier revision
+      description: Runs as one transaction. Keys that have or had a lease are skipped.
+      parameters:
+        - $ref: "#/components/parameters/pathPrefix"
+        - $ref: "#/components/parameters/queryPrefix"
+        - name: to
+          in: query
+          required: true
+          schema: { oneOf: [{ type: integer, minimum: 0 }, { $ref: "#/components/schemas/Timestamp" }] }
+        - $ref: "#/components/parameters/readableOnly"
+        - $ref: "#/components/parameters/dryRun"
+        - $ref: "#/components/parameters/ifMatch"
+        - $ref: "#/components/parameters/ifNoneMatch"
+        - $ref: "#/components/parameters/idempotencyKey"
+      responses:
+        "200": { $ref: "#/components/responses/DocumentChange" }
+        default: { $ref: "#/components/responses/Problem" }
   /log:
     get:
       operationId: log
@@ -262,6 +376,7 @@ paths:
             description: Includes the entries of locks.,
             schema: { type: boolean },
           }
+        - $ref: "#/components/parameters/withoutMarks"
         - $ref: "#/components/parameters/limit"
         - $ref: "#/components/parameters/serializable"
       responses:
@@ -290,10 +405,7 @@ paths:
         description: The revision to reverse. A time must cover exactly one revision under the prefix.
         schema: { oneOf: [{ type: integer, minimum: 1 }, { $ref: "#/components/schemas/Timestamp" }] }
       - $ref: "#/components/parameters/prefix"
-      - name: readableOnly
-        in: query
-        description: Leaves out the keys that the caller may not read, so the undo may be partial.
-        schema: { type: boolean, default: false }
+      - $ref: "#/components/parameters/readableOnly"
     get:
       operationId: previewUndo
       summary: Show what undoing a revision would change
@@ -624,6 +736,38 @@ components:
         description: "An alternative to the key in the path, for clients that remove `..` from paths.",
         schema: { type: string },
       }
+    pathPrefix:
+      name: prefix
+      in: path
+      required: true
+      description: "It ends with a separator, as in shop/."
+      schema: { type: string }
+    queryPrefix:
+      {
+        name: prefix,
+        in: query,
+        description: An alternative to the prefix in the path.,
+        schema: { type: string },
+      }
+    readableOnly:
+      name: readableOnly
+      in: query
+      description: Leaves out the keys that the caller may not read, instead of failing.
+      schema: { type: boolean, default: false }
+    dryRun:
+      {
+        name: dryRun,
+        in: query,
+        description: Returns the changes without making them.,
+        schema: { type: boolean },
+      }
+    withoutMarks:
+      name: withoutMarks
+      in: query
+      description: >-
+        Leaves out the keys that record the types of a document. In the log, a revision that changed only such keys has
+        changes of the kind `retype`.
+      schema: { type: boolean }
     watchedKey: { name: key, in: query, description: Watches only this key., schema: { type: string } }
     watchedValues: { name: values, in: query, schema: { type: boolean, default: true } }
     prefix:
@@ -678,14 +822,14 @@ components:
       {
         name: If-Match,
         in: header,
-        description: "Requires that the key has one of these quoted revisions. With *, the key must exist.",
+        description: "Requires that the key or the document has one of these ETags. With *, it must exist.",
         schema: { type: string },
       }
     ifNoneMatch:
       {
         name: If-None-Match,
         in: header,
-        description: "Requires that the key has none of these quoted revisions. With *, the key must not exist.",
+        description: "Requires that the key or the document has none of these ETags. With *, it must not exist.",
         schema: { type: string },
       }
     idempotencyKey:
@@ -712,6 +856,22 @@ components:
     Undo:
       description: The keys of the undo.
       content: { application/json: { schema: { $ref: "#/components/schemas/Undo" } } }
+    DocumentChange:
+      description: The changes of a document. If there are none, nothing is written.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [changes, skipped]
+            properties:
+              revision: { type: integer, description: A revision that has the result. Absent in a dry run. }
+              etag:
+                {
+                  type: string,
+                  description: "In a dry run, the value of If-Match that applies exactly these changes.",
+                }
+              changes: { type: array, items: { $ref: "#/components/schemas/SettingChange" } }
+              skipped: { type: array, items: { $ref: "#/components/schemas/UndoKey" } }
     Problem:
       description: An error in the format of RFC 9457. No key was changed, unless the code is UNCERTAIN.
       content:
@@ -761,7 +921,9 @@ components:
           type: string
           description: The URL of a lease or of a lock's queue entry that the request may have left in the store.
         failed: { type: array, items: { type: integer } }
-        key: { type: string, description: The key whose later change prevents an undo. }
+        line: { type: integer, description: The line of a document's error. }
+        command: { type: string, description: A command that does what is too large for one request. }
+        key: { type: string, description: The key that prevents an undo or a document's request. }
         keyHex: { $ref: "#/components/schemas/Hex" }
         skipped:
           type: array
@@ -838,6 +1000,25 @@ components:
         mayHaveHiddenKeys:
           type: boolean
           description: True if the caller may not read some keys, which the revision may have changed too.
+    ValueType:
+      { enum: [string, number, boolean, "null", json], description: The type json is a list or an object. }
+    SettingChange:
+      type: object
+      required: [kind, previous]
+      properties:
+        kind: { enum: [put, delete] }
+        key: { type: string }
+        keyHex: { $ref: "#/components/schemas/Hex" }
+        value: { type: string }
+        valueHex: { $ref: "#/components/schemas/Hex" }
+        type: { $ref: "#/components/schemas/ValueType" }
+        previous:
+          type: [object, "null"]
+          description: It is null for a new key.
+          properties:
+            value: { type: string }
+            valueHex: { $ref: "#/components/schemas/Hex" }
+            type: { $ref: "#/components/schemas/ValueType" }
     PreviousValue:
       type: object
       required: [modRevision]
@@ -867,7 +1048,7 @@ components:
       properties:
         kind:
           {
-            enum: [state, put, delete],
+            enum: [state, put, delete, retype],
             description: The kind of change. A deletion has no value and no revisions other than modRevision.,
           }
         key: { type: string }

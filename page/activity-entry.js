@@ -1,11 +1,12 @@
 import { linkTo } from "./address.js";
 import { ask, sentenceOf } from "./api.js";
 import { field, shown } from "./bytes.js";
+import { isDocumentPrefix, rollbackDialog } from "./document-dialog.js";
 import { button, element } from "./elements.js";
 import { levelOf } from "./key-list.js";
 import { authorNode, timeNode, verbOf } from "./stamps.js";
+import { typedDifferences, typesAround } from "./types.js";
 import { UndoDialog } from "./undo-dialog.js";
-import { differences } from "./values.js";
 import { counted } from "./words.js";
 
 const KEYS_IN_SUMMARY = 3;
@@ -35,6 +36,10 @@ export class ActivityEntry {
     if (!isExpiry && changes.every((change) => rights.mayWrite(field(change, "key"))))
       actions.append(
         button(`Undo revision ${revision}…`, () => void new UndoDialog(revision, prefix, onUndone).open()),
+      );
+    if (isDocumentPrefix(prefix) && rights.mayWriteSome(prefix))
+      actions.append(
+        button("Roll back to here…", () => void rollbackDialog(prefix, revision, rights, onUndone).open()),
       );
     const details = element("details", {}, this.summary(), this.diffs, this.failure, actions);
     details.addEventListener("toggle", () => {
@@ -79,18 +84,27 @@ export class ActivityEntry {
     try {
       this.changes ??= await this.fetchChanges();
       const start = this.diffs.childElementCount;
-      for (const change of this.changes.slice(start, start + DIFFERENCES_SHOWN)) {
-        const key = field(change, "key");
-        const link = element("a", { class: "data", href: linkTo(levelOf(key), key) }, shown(key));
-        const value = change.kind === "put" ? field(change, "value") : undefined;
-        const diff = differences(await this.valueBefore(change), value);
-        this.diffs.append(element("div", { class: "diff" }, this.title(change, link), diff));
-      }
+      const changes = this.changes.slice(start, start + DIFFERENCES_SHOWN);
+      this.diffs.append(...(await Promise.all(changes.map((change) => this.difference(change)))));
       this.more.hidden = this.diffs.childElementCount === this.changes.length;
     } catch (error) {
       this.failure.textContent = sentenceOf(error);
     }
     this.isLoading = false;
+  }
+
+  /** @param {any} change */
+  async difference(change) {
+    const key = field(change, "key");
+    const link = element("a", { class: "data", href: linkTo(levelOf(key), key) }, shown(key));
+    const [before, [oldType, type]] = await Promise.all([
+      this.valueBefore(change),
+      typesAround(key, this.entry.revision),
+    ]);
+    const values = { put: field(change, "value"), retype: before, delete: undefined };
+    const value = values[/** @type {keyof typeof values} */ (change.kind)];
+    const diff = typedDifferences({ value: before, type: oldType }, { value, type });
+    return element("div", { class: "diff" }, this.title(change, link), diff);
   }
 
   /** @returns {Promise<any[]>} */
@@ -101,6 +115,7 @@ export class ActivityEntry {
       revision,
       after: revision - 1,
       values: true,
+      withoutMarks: true,
     });
     if (entries.length === 0) throw new Error(`revision ${revision} has been compacted`);
     return entries[0].changes;

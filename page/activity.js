@@ -1,6 +1,6 @@
 import { ActivityEntry } from "./activity-entry.js";
 import { ask, Refusal, sentenceOf } from "./api.js";
-import { button, byId, element } from "./elements.js";
+import { button, element } from "./elements.js";
 import { withOffset } from "./words.js";
 
 /** @typedef {{ prefix: string, since: string, user: string }} Filter */
@@ -22,11 +22,12 @@ export class Activity {
   /** The revision at which older changes continue. @type {number | undefined} */
   next = undefined;
 
-  /** @param {Filter} filter @param {import("./api.js").Rights} rights */
-  constructor(filter, rights) {
+  /** @param {Filter} filter @param {import("./api.js").Rights} rights @param {HTMLElement} container */
+  constructor(filter, rights, container) {
+    this.container = container;
     this.filter = filter;
     this.rights = rights;
-    byId("log").replaceChildren(this.newer, this.list, this.status, this.older);
+    container.replaceChildren(this.newer, this.list, this.status, this.older);
     this.reload();
   }
 
@@ -35,7 +36,7 @@ export class Activity {
   }
 
   reload() {
-    if (byId("log").contains(document.activeElement)) byId("log").focus();
+    if (this.container.contains(document.activeElement)) this.container.focus();
     this.stop();
     this.running = new AbortController();
     this.newest = undefined;
@@ -53,7 +54,13 @@ export class Activity {
       throw new Refusal("DENIED", "there are no keys here that you may read");
     return ask(
       "log",
-      { prefix, since: withOffset(since.trim()) || undefined, user: user || undefined, ...range },
+      {
+        prefix,
+        since: withOffset(since.trim()) || undefined,
+        user: user || undefined,
+        withoutMarks: true,
+        ...range,
+      },
       { signal },
     );
   }

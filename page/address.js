@@ -11,7 +11,7 @@ export function currentAddress() {
     }),
   );
   return {
-    tab: ["activity", "leases", "locks"].includes(tab) ? tab : "keys",
+    tab: ["document", "activity", "leases", "locks"].includes(tab) ? tab : "keys",
     prefix: given.get("prefix") ?? "",
     key: given.get("key") || undefined,
     search: given.get("search") ?? "",
@@ -40,6 +40,11 @@ export function activityLink(prefix, since = "", user = "") {
   const sincePart = since === "" ? "" : `&since=${encoded(since)}`;
   const userPart = user === "" ? "" : `&user=${encoded(user)}`;
   return `#activity?prefix=${encoded(prefix)}${sincePart}${userPart}`;
+}
+
+/** @param {string} prefix */
+export function documentLink(prefix) {
+  return `#document?prefix=${encoded(prefix)}`;
 }
 
 /** @param {string} id */

@@ -29,7 +29,7 @@ export async function ask(path, query = {}, request = {}) {
     AbortSignal.timeout(ANSWER_MS),
     ...(request.signal ? [request.signal] : []),
   ]);
-  const isWrite = request.method !== undefined;
+  const isWrite = request.method !== undefined && query["dryRun"] !== true;
   // A proxy may send a write again to another server.
   const headers = { ...(isWrite && { "idempotency-key": newIdempotencyKey() }), ...request.headers };
   try {
@@ -53,16 +53,18 @@ export function absoluteUrl(relative) {
   return new URL(relative, location.origin + location.pathname);
 }
 
-/** @param {Response} response */
+/** Returns the JSON of a response, the text and the ETag of YAML, or undefined if nothing has changed. @param {Response} response */
 export async function resultOf(response) {
-  if (response.ok) return response.json();
-  const { status } = response;
-  const type = response.headers.get("content-type") ?? "";
+  const { ok, status, headers } = response;
+  const type = headers.get("content-type") ?? "";
+  if (status === 304) return undefined;
+  if (ok && type === "application/yaml") return { text: await response.text(), etag: headers.get("etag") };
+  if (ok) return response.json();
   if (type.startsWith("application/problem+json")) {
     const { code, detail, ...fields } = await response.json();
     // The server's text advises the authors of RPC clients.
     if (code === "UNCERTAIN") throw new Refusal(code, `the write was not confirmed; ${UNKNOWN_OUTCOME}`);
-    throw new Refusal(code, detail.trim(), fields);
+    throw new Refusal(code, detail.trim().replace(/^\S+ refused: /, ""), fields);
   }
   if (status === 413) throw new Refusal("TOO_LARGE", "the request is too large for a proxy (HTTP 413)");
   const text = type.startsWith("text/plain") ? (await response.text()).trim() : "";
@@ -125,6 +127,11 @@ export class Rights {
   /** @param {string} prefix */
   mayReadAll(prefix) {
     return this.boundsIn(prefix).every((key) => this.mayRead(key));
+  }
+
+  /** @param {string} prefix */
+  mayWriteSome(prefix) {
+    return this.boundsIn(prefix).some((key) => this.mayWrite(key));
   }
 
   /** @param {string} prefix */

@@ -9,12 +9,12 @@ const ROWS_SHOWN = 50;
 const TITLES = [
   "User",
   "Address",
+  "Calls/s",
   "TLS",
   "RPC",
   "HTTP",
   "Watches",
   "Lock waiters",
-  "Calls/s",
   "Bytes/s",
   "Refusals",
   "Certificate expires",
@@ -48,14 +48,14 @@ function draw(clients, notes) {
 function cellsOf(client) {
   const { certificateEndMs, absentMs } = client;
   return [
-    client.user || "–",
+    client.user ? element("span", { class: "user" }, client.user) : "–",
     client.address,
+    count(client.callsPerSecond),
     client.tls ? "yes" : "no",
     count(client.rpcConnections),
     count(client.httpConnections),
     count(client.watches),
     count(client.lockWaiters),
-    count(client.callsPerSecond),
     size(Math.round(client.bytesPerSecond)),
     count(client.refusals),
     certificateEndMs === null ? "–" : `${new Date(certificateEndMs).toISOString().slice(0, 16)}Z`,

@@ -3,7 +3,7 @@ import { DURATION_UNITS, parseDuration } from "./duration.js";
 import { button, element } from "./elements.js";
 import { inLayoutOf } from "./json-layout.js";
 import { formattedJson, isJsonDocument } from "./json-text.js";
-import { inForm, whyNotText } from "./values.js";
+import { FINAL_LINE_BREAK, inForm, whyNotText } from "./values.js";
 import { count } from "./words.js";
 
 /** @typedef {{ nodes: HTMLElement[], read: () => Promise<string> }} ValueField */
@@ -71,7 +71,9 @@ function textField(input, stored, isCrLf) {
     offerFormat();
     input.focus();
   });
+  const lineBreak = element("small", { role: "status" });
   const offerFormat = () => {
+    lineBreak.textContent = input.value.endsWith("\n") ? FINAL_LINE_BREAK : "";
     format.hidden = [undefined, input.value.trim()].includes(formattedJson(input.value));
   };
   input.addEventListener("input", offerFormat);
@@ -86,7 +88,7 @@ function textField(input, stored, isCrLf) {
   /** @type {HTMLElement[]} */
   const nodes = [
     element("label", {}, "Value", input),
-    element("div", { class: "row" }, oneLine.checked ? choice : "", format),
+    element("div", { class: "row" }, oneLine.checked ? choice : "", format, lineBreak),
   ];
   if (isCrLf) nodes.push(element("p", {}, "This text is saved with CRLF line endings."));
   if (mark !== "") nodes.push(element("p", {}, "This text is saved with a byte order mark at its start."));

@@ -2,14 +2,18 @@ import { ask, isUncertain, newIdempotencyKey, sentenceOf, unless } from "./api.j
 import { arrayOf, field, hasInvisible, shown } from "./bytes.js";
 import { parseTtl, valueField } from "./editor-fields.js";
 import { button, element } from "./elements.js";
+import { levelOf } from "./key-list.js";
 import { NameField } from "./name-field.js";
+import { TypeField } from "./type-field.js";
+import { fetchTyping, typedDifferences, UNTYPED } from "./types.js";
 import { breaksJson, differences } from "./values.js";
 
-/** @typedef {{ key: string, value: string | undefined, modRevision: number, expires: boolean, isLock: boolean }} KeyState */
-/** @typedef {{ value: string, revision: number }} OldVersion */
+/** @typedef {{ key: string, value: string | undefined, modRevision: number, expires: boolean, isLock: boolean, typing: Typing }} KeyState */
+/** @typedef {import("./types.js").Typing} Typing */
+/** `lastRevision` is the last that had the value. @typedef {{ value: string, revision: number, lastRevision: number, typing: Typing }} OldVersion */
 
 /** @param {string} key @param {any} entry  undefined if the key does not exist @returns {KeyState} */
-export function stateOf(key, entry = undefined) {
+export function stateOf(key, entry = undefined, typing = UNTYPED) {
   const value = entry && field(entry, "value");
   return {
     key,
@@ -17,6 +21,7 @@ export function stateOf(key, entry = undefined) {
     modRevision: entry?.modRevision ?? 0,
     expires: entry?.lease !== undefined,
     isLock: entry?.isLock === true,
+    typing,
   };
 }
 
@@ -31,6 +36,10 @@ export class KeyEditor {
   form = element("form", {}, this.fields);
   /** The invalid JSON that the user has been warned about. @type {string | undefined} */
   warnedValue = undefined;
+  /** The new key whose conflict with a map the user has been warned about. @type {string | undefined} */
+  warnedKey = undefined;
+  /** The directory of a new key for which the type field is set up. @type {string | undefined} */
+  typedLevel = undefined;
   /** The last write, if its outcome is unknown. @type {{ content: string, idempotencyKey: string } | undefined} */
   uncertain = undefined;
   /** The values of all writes whose outcome is unknown. @type {Set<string | undefined>} */
@@ -38,16 +47,22 @@ export class KeyEditor {
 
   /**
    * @param {KeyState} state
+   * @param {import("./api.js").Rights} rights
    * @param {(key: string | undefined) => void} done  receives the key that was written
    * @param {OldVersion} [restored]  a version to write instead of a typed value
    */
-  constructor(state, done, restored) {
+  constructor(state, rights, done, restored) {
+    this.rights = rights;
     /** The state that the user has seen, and that a write expects. */
     this.seen = state;
     /** The state from which the user's input started. A save overwrites every change since then. */
     this.opened = state;
     this.done = done;
     this.value = restored === undefined ? valueField(state.value ?? "") : restoredField(state, restored);
+    this.type = new TypeField(state.typing.type);
+    this.type.isWanted = state.typing.hasMarks && !state.typing.holdsMarks && restored === undefined;
+    /** The revision whose type a restored value gets back. */
+    this.typeAt = restored && showsTypes(state, restored) ? restored.lastRevision : undefined;
     this.name.fill(state.key);
     const isMissing = state.modRevision === 0;
     this.hasNameField = isMissing && restored === undefined;
@@ -57,6 +72,7 @@ export class KeyEditor {
         ? [element("label", {}, "Key", this.name.input), this.name.choice]
         : [element("h2", { class: "data" }, shown(state.key))]),
       ...this.value.nodes,
+      this.type.node,
       isMissing ? element("label", {}, "Time to live, such as 90s or 7d", this.ttl) : "",
       this.failure,
       this.conflict,
@@ -66,6 +82,39 @@ export class KeyEditor {
       event.preventDefault();
       void this.submit();
     });
+    // Saving reports what is wrong with the input or the server.
+    const showType = () => void this.showType().catch(() => {});
+    this.form.addEventListener("input", showType);
+    showType();
+  }
+
+  async showType() {
+    const level = levelOf(this.name.bytes);
+    if (this.hasNameField && level !== this.typedLevel) {
+      this.typedLevel = level;
+      const typing = await this.typingOf(this.name.bytes);
+      if (level === this.typedLevel) this.type.isWanted = typing.hasMarks;
+    }
+    if (this.type.isWanted) this.type.update(await this.value.read());
+    else this.type.draw();
+  }
+
+  /** @param {string} key */
+  async typingOf(key) {
+    return key !== "" && this.rights.mayRead(key) ? fetchTyping(key) : UNTYPED;
+  }
+
+  /** Warns once if a new key would make a name both a value and a map. @param {string} key */
+  async checkNewKey(key) {
+    if (this.uncertain !== undefined) return;
+    const { hasMarks, holdsMarks, conflict } = await this.typingOf(key);
+    this.type.isWanted = this.hasNameField && hasMarks && !holdsMarks;
+    if (conflict === undefined || key === this.warnedKey) return;
+    this.warnedKey = key;
+    this.save.textContent = "Save anyway";
+    throw new Error(
+      `not saved: beside the key ${shown(field(conflict, "key"))}, one name would have both a value and keys below it. These keys could then no longer be read as a document`,
+    );
   }
 
   focus() {
@@ -110,6 +159,8 @@ export class KeyEditor {
       this.save.textContent = "Save anyway";
       throw new Error(`not saved: the current value is valid JSON, but the new value is not. ${jsonError}`);
     }
+    if (this.seen.modRevision === 0) await this.checkNewKey(key);
+    this.type.update(value);
     if (await this.put(value, ttlMs).catch(unless("CONFLICT"))) return this.done(key);
     const before = this.seen;
     const current = stateOf(key, await ask("keys/", { key, metadata: true }).catch(unless("NOT_FOUND")));
@@ -142,7 +193,13 @@ export class KeyEditor {
   /** Repeating a write whose outcome is unknown applies it once. @param {string} value @param {number} [ttlMs] */
   async put(value, ttlMs) {
     const { key, modRevision, expires } = this.seen;
-    const query = { key, ttlMs, keepTtl: expires && ttlMs === undefined };
+    const query = {
+      key,
+      ttlMs,
+      keepTtl: expires && ttlMs === undefined,
+      type: this.type.type,
+      typeAt: this.typeAt,
+    };
     const content = JSON.stringify([query, modRevision, value]);
     const idempotencyKey =
       this.uncertain?.content === content ? this.uncertain.idempotencyKey : newIdempotencyKey();
@@ -159,9 +216,11 @@ export class KeyEditor {
 }
 
 /** @param {KeyState} state @param {OldVersion} restored @returns {import("./editor-fields.js").ValueField} */
-function restoredField(state, { value, revision }) {
+function restoredField(state, restored) {
+  const { value, revision, typing } = restored;
+  const [before, after] = showsTypes(state, restored) ? [state.typing.type, typing.type] : [];
   const title = element("p", {}, `Restoring revision ${revision} makes this change:`);
-  const nodes = [title, differences(state.value, value)];
+  const nodes = [title, typedDifferences({ value: state.value, type: before }, { value, type: after })];
   if (state.expires)
     nodes.push(
       element(
@@ -171,6 +230,11 @@ function restoredField(state, { value, revision }) {
       ),
     );
   return { nodes, read: async () => value };
+}
+
+/** @param {KeyState} state @param {OldVersion} restored */
+function showsTypes(state, { typing }) {
+  return typing.type !== undefined && !typing.holdsMarks && (typing.hasMarks || state.typing.hasMarks);
 }
 
 /** Explains why a save was rejected. @param {KeyState} before @param {KeyState} now */

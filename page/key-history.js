@@ -3,7 +3,8 @@ import { ask, sentenceOf, unless } from "./api.js";
 import { field } from "./bytes.js";
 import { button, element } from "./elements.js";
 import { authorNode, timeNode, verbOf } from "./stamps.js";
-import { differences, withoutPredecessor } from "./values.js";
+import { typedDifferences, typesAround } from "./types.js";
+import { withoutPredecessor } from "./values.js";
 
 /** @typedef {{ kind: "put" | "delete", modRevision: number, keyVersion?: number } & import("./stamps.js").Stamp} Change */
 /** @typedef {{ changes: Change[], next?: number, cutOff: boolean }} Page */
@@ -112,13 +113,17 @@ export class KeyHistory {
     const showDifferences = async () => {
       const value = await this.valueAfter(change, newer);
       const before = older && (await this.valueAfter(older, change).catch(unless("COMPACTED")));
-      if (before === undefined && what !== "created") content.replaceChildren(...withoutPredecessor(value));
-      else content.replaceChildren(differences(before, value));
+      if (before === undefined && what !== "created")
+        return content.replaceChildren(...withoutPredecessor(value));
+      const [oldType, type] = await typesAround(this.key, revision);
+      content.replaceChildren(typedDifferences({ value: before, type: oldType }, { value, type }));
     };
     if (restore !== undefined && kind === "put" && newer !== undefined) {
       const startRestore = async () => {
         const value = await this.fetchValue(change, newer);
-        if (currentAddress().key === this.key) restore({ revision, value });
+        const lastRevision = newer.modRevision - 1;
+        const typing = await ask("types/", { key: this.key, revision: lastRevision });
+        if (currentAddress().key === this.key) restore({ revision, value, lastRevision, typing });
       };
       details.append(button(`Restore revision ${revision}`, () => void startRestore().catch(showFailure)));
     }

@@ -11,6 +11,16 @@ export function levelOf(key) {
   return key.slice(0, key.lastIndexOf("/") + 1);
 }
 
+/** Returns links to the levels of a prefix. @param {string} prefix */
+export function levelLinks(prefix) {
+  let path = "";
+  const links = (levelOf(prefix).match(/[^/]*\//g) ?? []).map((name) => {
+    path += name;
+    return element("a", { href: linkTo(path), class: "data" }, shown(name));
+  });
+  return [element("a", { href: linkTo("") }, "All keys"), ...links];
+}
+
 /** Omits the fields that change without changing a row. @param {any} entry */
 function visibleFields({ createRevision, modRevision, keyVersion, lease, ...visible }) {
   return { ...visible, lease: lease !== undefined };
@@ -22,6 +32,8 @@ export class KeyList {
   cursors = [];
   /** The number of the page that is on the screen. @type {number | undefined} */
   shownPage = undefined;
+  /** Whether the prefix is a level, and has also been the name of a key. */
+  hasOwnHistory = false;
 
   /** @param {string} prefix @param {import("./api.js").Rights} rights @param {() => void} redraw */
   constructor(prefix, rights, redraw) {
@@ -34,9 +46,9 @@ export class KeyList {
   /** @param {string | undefined} chosen @param {AbortSignal} signal @returns {Promise<number | undefined>} the revision that is shown */
   async draw(chosen, signal) {
     const { prefix, cursors } = this;
-    const page = await this.fetchPage(signal);
+    const [page] = await Promise.all([this.fetchPage(signal), this.checkOwnHistory(signal)]);
     signal.throwIfAborted();
-    if (page.entries.length === 0 && cursors.length > 0) {
+    if (page.entries.length === 0 && page.cursor === undefined && cursors.length > 0) {
       // The keys of this page have been deleted, but earlier pages may still have keys.
       this.cursors = cursors.slice(0, -1);
       return this.draw(chosen, signal);
@@ -64,9 +76,23 @@ export class KeyList {
     return page.revision;
   }
 
+  /** @param {AbortSignal} signal */
+  async checkOwnHistory(signal) {
+    const { prefix: key } = this;
+    if (this.hasOwnHistory || !key.endsWith("/") || !this.rights.mayRead(key)) return;
+    const { changes } = await ask("history/", { key, limit: 1, values: false }, { signal });
+    this.hasOwnHistory = changes.length > 0;
+  }
+
   /** Falls back to a search, which skips the ranges that the user may not read. @param {AbortSignal} signal */
   async fetchPage(signal) {
-    const query = { prefix: this.prefix, separator: "/", limit: PAGE_KEYS, cursor: this.cursors.at(-1) };
+    const query = {
+      prefix: this.prefix,
+      separator: "/",
+      withoutMarks: true,
+      limit: PAGE_KEYS,
+      cursor: this.cursors.at(-1),
+    };
     if (this.rights.mayReadAll(this.prefix)) return ask("keys", query, { signal });
     const entries = [];
     let { cursor } = query;
@@ -77,15 +103,6 @@ export class KeyList {
       cursor = page.cursor;
     } while (cursor !== undefined && entries.length < PAGE_KEYS);
     return { entries, cursor };
-  }
-
-  levels() {
-    let path = "";
-    const links = (levelOf(this.prefix).match(/[^/]*\//g) ?? []).map((name) => {
-      path += name;
-      return element("a", { href: linkTo(path), class: "data" }, shown(name));
-    });
-    return [element("a", { href: linkTo("") }, "All keys"), ...links];
   }
 
   /** @param {any} entry @param {string | undefined} chosen */

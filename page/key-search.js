@@ -13,6 +13,8 @@ export class KeySearch {
   status = element("small", { class: "wide", role: "status" });
   control = button("Stop", () => (this.running === undefined ? void this.run() : this.stop()));
   examined = 0;
+  /** Writes the last report again. */
+  repeatReport = () => {};
   /** @type {string | undefined} */
   cursor = undefined;
   /** @type {AbortController | undefined} */
@@ -53,7 +55,11 @@ export class KeySearch {
     let limit = MATCHES_PER_RUN;
     do {
       this.report("Searching…", "Stop");
-      const page = await ask("search", { prefix, contains, limit, cursor: this.cursor }, { signal });
+      const page = await ask(
+        "search",
+        { prefix, contains, withoutMarks: true, limit, cursor: this.cursor },
+        { signal },
+      );
       for (const entry of page.entries) {
         const key = field(entry, "key");
         const name = element("span", { class: "data" }, shown(key));
@@ -67,11 +73,18 @@ export class KeySearch {
 
   /** @param {string} state @param {"Stop" | "Continue" | "Search again"} action */
   report(state, action) {
+    this.repeatReport = () => this.report(state, action);
     const matches = counted(this.list.childElementCount, "match", "matches");
     // A screen reader announces the outcome, but not each step.
     this.status.ariaBusy = String(action === "Stop");
     this.status.textContent = `${matches} in ${counted(this.examined, "key")}. ${state}`;
     if (this.control.textContent !== action) this.control.textContent = action;
+  }
+
+  /** Takes the selected key out of the matches, after it has been deleted. */
+  removeSelected() {
+    this.list.querySelector("a[aria-current]")?.parentElement?.remove();
+    this.repeatReport();
   }
 
   /** @param {string | undefined} key */

@@ -5,7 +5,8 @@ import { button, byId, clear, element, forget, show } from "./elements.js";
 import { KeyEditor, stateOf } from "./key-editor.js";
 import { KeyHistory } from "./key-history.js";
 import { authorNode, timeNode } from "./stamps.js";
-import { formsOf, inForm, whyNotText, withMarks } from "./values.js";
+import { fetchTyping, typeName } from "./types.js";
+import { FINAL_LINE_BREAK, formsOf, inForm, whyNotText, withMarks } from "./values.js";
 import { count, size, span } from "./words.js";
 
 /** @typedef {import("./key-editor.js").KeyState} KeyState */
@@ -85,7 +86,9 @@ export class KeyView {
       if ((entry?.modRevision ?? 0) === this.state.modRevision) return { entry, state: this.state };
     }
     const entry = await read(true);
-    this.state = stateOf(key, entry);
+    // The type is read later, so a change in between makes a save fail, and is drawn next.
+    const typing = await fetchTyping(key, undefined, signal);
+    this.state = stateOf(key, entry, typing);
     return { entry, state: this.state };
   }
 
@@ -101,7 +104,7 @@ export class KeyView {
       byId("key").focus();
       this.redraw(written);
     };
-    const editor = new KeyEditor(state, close, restored);
+    const editor = new KeyEditor(state, this.rights, close, restored);
     byId("key").replaceChildren(editor.form);
     editor.focus();
   }
@@ -130,6 +133,8 @@ export class KeyView {
       fact("Version", count(keyVersion)),
       fact("Expires", expiryText(lease), { id: "left" }),
     ];
+    const { type, hasMarks, holdsMarks } = state.typing;
+    if (type !== undefined && hasMarks && !holdsMarks) facts.unshift(fact("Type", typeName(type)));
     if (lease?.id !== undefined)
       facts.push(fact("Lease", element("a", { href: leaseLink(lease.id) }, lease.id)));
     const forms = formsOf(value);
@@ -145,6 +150,7 @@ export class KeyView {
     const shownValue = element("pre", { id: "value", tabindex: "0" }, ...withMarks(inForm(part, chosen)));
     const notes = [
       forms.includes("Text") ? "" : `The value ${whyNotText(value)}.`,
+      chosen !== "Hex" && value.endsWith("\n") ? FINAL_LINE_BREAK : "",
       part === value ? "" : `Only the first ${size(part.length)} are shown. Download it to see the rest.`,
     ];
     return [
@@ -157,10 +163,12 @@ export class KeyView {
   }
 
   /** @param {KeyState} state @param {HTMLElement} failure */
-  async remove({ key, modRevision, isLock }, failure) {
-    const warning = isLock
-      ? " This key belongs to a lock. Another client could acquire the lock while its holder is still working."
-      : "";
+  async remove({ key, modRevision, isLock, typing }, failure) {
+    let warning = "";
+    if (isLock)
+      warning =
+        " This key belongs to a lock. Another client could acquire the lock while its holder is still working.";
+    if (typing.holdsMarks) warning = " This key records the types of other keys, which would then change.";
     if (!confirm(`Delete ${shown(key)}?${warning}`)) return;
     const idempotencyKey =
       this.uncertain?.modRevision === modRevision ? this.uncertain.idempotencyKey : newIdempotencyKey();

@@ -1,12 +1,14 @@
 import { Activity } from "./activity.js";
-import { activityLink, currentAddress, linkTo } from "./address.js";
+import { activityLink, currentAddress, documentLink, linkTo } from "./address.js";
 import { ask, Refusal, Rights, sentenceOf } from "./api.js";
 import { DeletionDialog } from "./deletion-dialog.js";
+import { isDocumentPrefix } from "./document-dialog.js";
+import { DocumentView } from "./document-view.js";
 import { byId, clear, show } from "./elements.js";
 import { forgetAge, refresh } from "./freshness.js";
 import { drawLocks } from "./holders.js";
 import { stateOf } from "./key-editor.js";
-import { KeyList, levelOf } from "./key-list.js";
+import { KeyList, levelLinks, levelOf } from "./key-list.js";
 import { KeySearch } from "./key-search.js";
 import { KeyView } from "./key-view.js";
 import { drawLeases } from "./leases.js";
@@ -38,13 +40,18 @@ let view = new KeyView(undefined, rights, redraw);
 let keySearch;
 /** @type {Activity | undefined} */
 let activity;
+/** @type {DocumentView | undefined} */
+let documentView;
 
 /** Switches to the view that the address names, and removes the data of any other. It needs no response from the server. */
 function showAddress() {
+  updateDocument();
   const { tab, lease, from } = currentAddress();
   for (const link of document.querySelectorAll("header nav a"))
-    link.ariaCurrent = link.getAttribute("href") === `keys#${tab}` ? "page" : null;
+    link.ariaCurrent =
+      link.getAttribute("href") === `keys#${tab === "document" ? "keys" : tab}` ? "page" : null;
   byId("browser").hidden = tab !== "keys";
+  byId("document").hidden = tab !== "document";
   byId("activity").hidden = tab !== "activity";
   byId("holders").hidden = tab !== "leases" && tab !== "locks";
   const wanted = JSON.stringify([tab, lease, from]);
@@ -59,6 +66,18 @@ function showAddress() {
   if (tab === "keys") updateBrowser();
 }
 
+/** Opens or leaves a document, if the address asks for it. If the user keeps unsaved changes, the address goes back. */
+function updateDocument() {
+  const { tab, prefix } = currentAddress();
+  const wanted = tab === "document" ? prefix : undefined;
+  if (wanted === documentView?.prefix) return;
+  if (documentView?.isEditing && !confirm(DISCARD))
+    return history.replaceState(null, "", documentLink(documentView.prefix));
+  documentView?.stop();
+  documentView = wanted === undefined ? undefined : new DocumentView(wanted, rights, redraw);
+  forgetAge();
+}
+
 /** Replaces the list and the selected key, if the address asks for different ones. */
 function updateBrowser() {
   const { prefix, key, search } = currentAddress();
@@ -66,9 +85,10 @@ function updateBrowser() {
   searchField.fill(search);
   byId("prefix-activity").setAttribute("href", activityLink(prefix));
   byId("prefix-history").setAttribute("href", linkTo(prefix, prefix));
+  byId("prefix-document").setAttribute("href", documentLink(prefix));
   if (list.prefix !== prefix && (key === undefined || key !== view.key)) forgetAge();
   if (list.prefix !== prefix) list = new KeyList(prefix, rights, redraw);
-  show("levels", prefix, () => list.levels());
+  show("levels", prefix, () => levelLinks(prefix));
   if (view.key !== key) {
     if (view.isEditing && !confirm(DISCARD)) history.replaceState(null, "", linkTo(prefix, view.key, search));
     else view = new KeyView(key, rights, redraw);
@@ -81,8 +101,10 @@ function offerActions() {
   byId("create").hidden = !rights.mayWrite(undefined);
   // Next to search results, the button would seem to delete only the matches.
   byId("delete-prefix").hidden = prefix === "" || search !== "" || !rights.mayWrite(undefined);
+  byId("prefix-document").hidden = !isDocumentPrefix(prefix) || !rights.mayReadSome(prefix);
   // The list does not have deleted keys, so this link is the way to them.
-  byId("prefix-history").hidden = prefix === levelOf(prefix) || search !== "" || !rights.mayRead(prefix);
+  const mayBeKey = prefix !== levelOf(prefix) || list.hasOwnHistory;
+  byId("prefix-history").hidden = !mayBeKey || search !== "" || !rights.mayRead(prefix);
 }
 
 /** Ends the activity view, if the address asks for a different one. */
@@ -140,17 +162,31 @@ async function draw(signal) {
   byId("asked").textContent = rights.user === undefined ? "" : `User: ${rights.user}`;
   const later = () => sleep(byId("holders").hidden ? REFRESH_MS : 1_000);
   if (tab === "activity") {
-    activity ??= new Activity({ prefix, since, user }, rights);
+    activity ??= new Activity({ prefix, since, user }, rights, byId("log"));
     return activity.refresh(signal).then(() => later);
+  }
+  if (documentView !== undefined) {
+    await documentView.draw(signal);
+    const { etag } = documentView.content;
+    if (etag === undefined || documentView.isEditing || !rights.mayReadAll(prefix)) return later;
+    const headers = { "if-none-match": etag };
+    return () => ask("documents/", { prefix, waitMs: REFRESH_MS }, { headers, signal: whileWaiting(signal) });
   }
   if (tab !== "keys") return (tab === "leases" ? drawLeases : drawLocks)(rights, signal).then(() => later);
   offerActions();
   const revision = search === "" ? await list.draw(key, signal) : undefined;
+  offerActions();
   await view.draw(signal);
+  if (view.state?.modRevision === 0 && view.key === key) keySearch?.removeSelected();
   if (revision === undefined) return later;
   // Lock keys are not listed, but the selected key can be one.
   const asked = { prefix, withLocks: true, from: revision + 1, values: false, waitMs: REFRESH_MS };
-  return () => ask("watch", asked, { signal: AbortSignal.any([signal, AbortSignal.timeout(WATCH_MS)]) });
+  return () => ask("watch", asked, { signal: whileWaiting(signal) });
+}
+
+/** @param {AbortSignal} signal */
+function whileWaiting(signal) {
+  return AbortSignal.any([signal, AbortSignal.timeout(WATCH_MS)]);
 }
 
 /** @param {number} ms */
@@ -211,15 +247,28 @@ byId("delete-prefix").addEventListener("click", () => {
 });
 // Choosing a key moves the focus past the rest of the list, and Escape moves it back.
 byId("browser").addEventListener("click", ({ target }) => {
-  if (target instanceof Element && target.closest('a[href*="&key="]')) byId("key").focus();
+  const link = target instanceof Element ? target.closest('a[href*="&key="]') : null;
+  if (link === null) return;
+  // The address stays the same, so no other event closes the form.
+  if (link.ariaCurrent !== null && view.isEditing && confirm(DISCARD)) {
+    view = new KeyView(view.key, rights, redraw);
+    void follow();
+  }
+  byId("key").focus();
 });
 byId("key").addEventListener("keydown", (event) => {
   if (event.key !== "Escape" || view.isEditing) return;
   const selected = byId(keySearch === undefined ? "listing" : "results").querySelector("a[aria-current]");
   (selected instanceof HTMLElement ? selected : prefixField.input).focus();
 });
-addEventListener("hashchange", () => void follow());
-addEventListener("beforeunload", (event) => view.isEditing && event.preventDefault());
+addEventListener("hashchange", () => {
+  for (const dialog of document.querySelectorAll("dialog")) dialog.requestClose();
+  void follow();
+});
+addEventListener(
+  "beforeunload",
+  (event) => (view.isEditing || documentView?.isEditing) && event.preventDefault(),
+);
 // A browser has few connections for all its tabs.
 document.addEventListener("visibilitychange", () => void follow());
 void follow();

@@ -24,13 +24,13 @@ export class PrefixDeletion {
   }
 
   /** Lists the keys to delete, a page at a time. @returns {AsyncGenerator<ListedKey[]>} */
-  async *pages() {
+  async *pages(withoutMarks = true) {
     const { prefix, signal } = this;
     this.skipped = { locks: 0, readOnly: 0, changed: 0 };
     /** @type {string | undefined} */
     let cursor;
     do {
-      const page = await ask("keys", { prefix, withLocks: true, cursor }, { signal });
+      const page = await ask("keys", { prefix, withLocks: true, withoutMarks, cursor }, { signal });
       this.revision ??= Number(page.revision);
       const keys = [];
       for (const entry of page.entries) {
@@ -49,7 +49,20 @@ export class PrefixDeletion {
 
   /** @param {() => void} onProgress */
   async run(onProgress) {
-    for await (const keys of this.pages()) {
+    await this.deleteAll(this.pages(), onProgress);
+    const { deleted, skipped } = this;
+    if (skipped.readOnly + skipped.changed > 0) return;
+    // No value needs its type any more, so the keys that record types go too. They are not counted.
+    try {
+      await this.deleteAll(this.pages(false), () => {});
+    } finally {
+      Object.assign(this, { deleted, skipped });
+    }
+  }
+
+  /** @param {AsyncIterable<ListedKey[]>} pages @param {() => void} onProgress */
+  async deleteAll(pages, onProgress) {
+    for await (const keys of pages) {
       for (let at = 0; at < keys.length; at += BATCH_KEYS) {
         await this.deleteUnchanged(keys.slice(at, at + BATCH_KEYS));
         onProgress();

@@ -18,6 +18,7 @@ export function authorNode({ author, isExpiry }) {
 
 /** @param {{ kind: string, keyVersion?: number }} change @param {Stamp} stamp */
 export function verbOf({ kind, keyVersion }, { isExpiry }) {
+  if (kind === "retype") return "retyped";
   if (kind === "delete") return isExpiry ? "expired" : "deleted";
   return keyVersion === 1 ? "created" : "changed";
 }

@@ -1,6 +1,7 @@
-import { linkTo } from "./address.js";
+import { documentLink, linkTo } from "./address.js";
 import { ask, isUncertain, newIdempotencyKey, Refusal, sentenceOf } from "./api.js";
 import { field, shown } from "./bytes.js";
+import { isDocumentPrefix } from "./document-dialog.js";
 import { button, element } from "./elements.js";
 import { levelOf } from "./key-list.js";
 import { counted } from "./words.js";
@@ -94,15 +95,16 @@ export class UndoDialog {
     const key = error instanceof Refusal && error.code === "CONFLICT" ? field(error.fields, "key") : "";
     if (key === "") return;
     const link = element("a", { class: "data", href: linkTo(levelOf(key), key) }, shown(key));
-    link.addEventListener("click", () => this.dialog.close());
-    const rollback = `kv_client rollback --dry-run --prefix PREFIX --to ${this.query.revision - 1}`;
-    this.nextSteps.replaceChildren(
-      "Open ",
-      link,
-      " to restore a version from its history. To see what discarding all later changes too would do, run ",
-      element("code", { class: "data" }, rollback),
-      " with the prefix of the keys.",
-    );
+    const prefix = isDocumentPrefix(this.query.prefix) ? this.query.prefix : levelOf(key);
+    this.nextSteps.replaceChildren("Open ", link, " to restore a version from its history.");
+    if (prefix !== "")
+      this.nextSteps.append(
+        " To discard all later changes too, open the history of ",
+        element("a", { class: "data", href: documentLink(prefix) }, shown(prefix)),
+        `, and roll back to the revision before ${this.query.revision}.`,
+      );
+    for (const next of this.nextSteps.querySelectorAll("a"))
+      next.addEventListener("click", () => this.dialog.close());
   }
 
   /** @param {{ restored: any[], deleted: any[], skipped: any[], otherKeys: number, mayHaveHiddenKeys: boolean }} plan */

@@ -56,8 +56,17 @@ export function dateTime(date) {
   return offsetMs === 0 ? local : local.replace("Z", `${offsetMs < 0 ? "-" : "+"}${hoursAndMinutes}`);
 }
 
-/** Adds the browser's offset from UTC to a date or a time of day that has none. Other text is unchanged. @param {string} text */
-export function withOffset(text) {
+/** Converts a time such as "8:18pm" to the 24-hour clock. @param {string} text */
+function in24Hours(text) {
+  return text.replace(
+    /(?<![\d:])(1[0-2]|0?[1-9])((?::\d\d){0,2})\s*([ap])\.?m\.?$/i,
+    (_all, hour, rest, half) => `${(hour % 12) + (/p/i.test(half) ? 12 : 0)}${rest || ":00"}`,
+  );
+}
+
+/** Adds the browser's offset from UTC to a date or a time of day that has none. Other text is unchanged. @param {string} typed */
+export function withOffset(typed) {
+  const text = in24Hours(typed);
   const [, date, clock] = /^(\d{4}-\d\d-\d\d)?[T ]*(\d\d?:\d\d)?(?::\d\d(?:[.,]\d+)?)?$/i.exec(text) ?? [];
   if (date === undefined && clock === undefined) return text;
   const now = new Date();

@@ -5,6 +5,7 @@ import { KV_CLIENT, run } from "./child-programs.ts";
 import { freePorts } from "./free-ports.ts";
 import { HttpCaller } from "./http-api.ts";
 import { RealCluster } from "./real-cluster.ts";
+import type { RealEtcd } from "./real-etcd.ts";
 import { scratchDirectory } from "./scratch-directory.ts";
 
 /** These callers do not try again, so a busy machine must cause neither time-outs nor elections. */
@@ -40,16 +41,46 @@ export async function startHttpCluster(
   return { cluster, ports };
 }
 
-export interface SecureHttp extends Readonly<Record<"root" | "ann" | "nobody", HttpCaller>> {
-  readonly cluster: RealCluster;
+export interface SecureUsers extends Readonly<Record<"root" | "ann" | "nobody", HttpCaller>> {
   readonly home: string;
   readonly port: number;
   readonly ofAnn: { pfx: Buffer; passphrase: string };
   administer(...args: string[]): Promise<string>;
 }
 
+export interface SecureHttp extends SecureUsers {
+  readonly cluster: RealCluster;
+}
+
 /** One server with certificates. `root` administers, and `ann` may read under `app/`. */
-export async function startSecureHttp(flags: readonly string[] = []): Promise<SecureHttp> {
+export function startSecureHttp(flags: readonly string[] = []): Promise<SecureHttp> {
+  return withUsers(async (serverCerts, rootCerts) => {
+    const { cluster, ports } = await startHttpCluster(
+      1,
+      [...PATIENT, `--certs=${serverCerts}`, ...flags],
+      rootCerts,
+    );
+    return { cluster, address: cluster.addresses[0]!, port: ports[0]! };
+  });
+}
+
+/** Like `startSecureHttp`, with a gateway. */
+export function startSecureGateway(etcd: RealEtcd): Promise<SecureUsers> {
+  return withUsers(async (serverCerts) => {
+    const port = (await freePorts(1))[0]!;
+    const { address } = await etcd.gateway([
+      PATIENT[0]!,
+      `--certs=${serverCerts}`,
+      `--http=${port}`,
+      "--http-data",
+    ]);
+    return { address, port };
+  });
+}
+
+async function withUsers<Server extends { address: string; port: number }>(
+  start: (serverCerts: string, rootCerts: string) => Promise<Server>,
+): Promise<SecureUsers & Server> {
   const home = scratchDirectory();
   const kvClient = async (...args: string[]): Promise<string> => {
     const { code, stdout, stderr } = await run([process.execPath, KV_CLIENT, "--timeout=60s", ...args]);
@@ -62,16 +93,12 @@ export async function startSecureHttp(flags: readonly string[] = []): Promise<Se
     await kvClient(`--certs=${home}`, "cert", "client", "ann", "--p12", "-o", "json"),
   );
   const file = (user: string, name: string): Buffer => readFileSync(join(home, user, name));
-  const { cluster, ports } = await startHttpCluster(
-    1,
-    [...PATIENT, `--certs=${join(home, "localhost")}`, ...flags],
-    join(home, "root"),
-  );
+  const server = await start(join(home, "localhost"), join(home, "root"));
   const administer = (...args: string[]) =>
-    kvClient(`--server=${cluster.addresses[0]}`, `--certs=${join(home, "root")}`, ...args);
+    kvClient(`--server=${server.address}`, `--certs=${join(home, "root")}`, ...args);
   await administer("access", "grant", "user:root", "admin");
   await administer("access", "grant", "user:ann", "read", "app/");
-  const [port, ca] = [ports[0]!, file("root", "ca.crt")];
+  const [port, ca] = [server.port, file("root", "ca.crt")];
   const ofAnn = { pfx: file("ann", "client.p12"), passphrase: password as string };
   const root = await new HttpCaller(port, {
     ca,
@@ -79,9 +106,8 @@ export async function startSecureHttp(flags: readonly string[] = []): Promise<Se
     key: file("root", "client.key"),
   }).ready();
   return {
-    cluster,
+    ...server,
     home,
-    port,
     administer,
     root,
     ofAnn,

@@ -34,6 +34,15 @@ export function* jsonTokens(json: string): Generator<string, void> {
     yield token[0] === "[" || token[0] === "{" ? token.replace(/\s+/, "") : token;
 }
 
+/** Whether two valid JSON texts differ only in their spacing and their escapes. */
+export function hasSameContent(a: string, b: string): boolean {
+  const compact = (json: string): string =>
+    Array.from(jsonTokens(json), (token) =>
+      token[0] === '"' ? JSON.stringify(JSON.parse(token)) : token,
+    ).join("");
+  return a === b || compact(a) === compact(b);
+}
+
 /** Returns valid JSON with one item on each line, as `JSON.stringify` indents it. */
 export function indentJson(json: string): string {
   let depth = 0;

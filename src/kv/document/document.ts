@@ -94,12 +94,17 @@ export function mergeInto(earlier: DocumentMap, later: DocumentMap): DocumentMap
   return earlier;
 }
 
-/** Yields the keys of the strings that some readers of YAML take for another type, such as `no`. */
-export function* unquotedKeys({ entries }: DocumentMap): Generator<string, void> {
+export function* valuesOf({ entries }: DocumentMap): Generator<DocumentValue, void> {
   for (const node of entries.values()) {
-    if (node.kind === "map") yield* unquotedKeys(node);
-    else if (node.kind === "string" && node.mark === "unquoted") yield node.key;
+    if (node.kind === "map") yield* valuesOf(node);
+    else yield node;
   }
+}
+
+/** Yields the keys of the strings that some readers of YAML take for another type, such as `no`. */
+export function* unquotedKeys(document: DocumentMap): Generator<string, void> {
+  for (const { kind, mark, key } of valuesOf(document))
+    if (kind === "string" && mark === "unquoted") yield key;
 }
 
 /**

@@ -1,5 +1,6 @@
 /** What the caller can do about a file, other than correct it. A front end names its own option or command for each. */
 export type Remedy =
+  | "splitFile"
   | "chooseDocument"
   | "chooseReferences"
   | "acceptEmptyValues"

@@ -188,6 +188,10 @@ export const HTTP_READER_STALLED_CHECKS = 40;
 export const HTTP_QUEUE_STALLED_CHECKS = 50;
 /** The maximum size of a JSON body, which is enough for the largest transaction in hexadecimal. */
 export const JSON_BYTES: number = 5 << 20;
+/** The limits of a document over HTTP. It is parsed and written in one turn of the event loop. */
+export const DOCUMENT_BODY_BYTES: number = 512 << 10;
+export const DOCUMENT_BYTES: number = 2 << 20;
+export const DOCUMENT_VALUES = 5_000;
 
 assertPolicy(2 * KV_VALUE_MAX < JSON_BYTES, "a JSON body can hold the largest value in hexadecimal");
 assertPolicy(HTTP_ROOM_WAIT_MS < HTTP_STALLED_MS, "a request that waits for room does not count as stalled");

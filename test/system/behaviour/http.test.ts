@@ -11,6 +11,7 @@ import { HttpCaller, type Json, PATHS } from "../../support/http-api.ts";
 import { PATIENT, startHttpCluster } from "../../support/http-cluster.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { ETCD_LACK, RealEtcd } from "../../support/real-etcd.ts";
+import { DOCUMENT_BEHAVIOURS } from "./http-documents.ts";
 import { EDGE_CASES, type HttpBehaviour } from "./http-edge-cases.ts";
 import { HISTORY_BEHAVIOURS, WITH_STAMPS, WITHOUT_STAMPS } from "./http-history.ts";
 import { isSelected } from "./selected-engine.ts";
@@ -326,7 +327,13 @@ function behaves(
   begin: () => Promise<{ ports: readonly number[]; kv: KvClient; stop(): Promise<unknown> }>,
 ): void {
   if (!isSelected(engine)) return;
-  const all = Object.entries({ ...BEHAVIOURS, ...HISTORY_BEHAVIOURS, ...own, ...EDGE_CASES });
+  const all = Object.entries({
+    ...BEHAVIOURS,
+    ...HISTORY_BEHAVIOURS,
+    ...own,
+    ...DOCUMENT_BEHAVIOURS,
+    ...EDGE_CASES,
+  });
   let running: ReturnType<typeof begin> | undefined;
   for (const [at, [name, behaviour]] of all.entries())
     testThatNeeds(lack, `${engine}: ${name}`, async () => {

@@ -46,6 +46,20 @@ async function checkTraffic(page: Page, http: HttpCaller): Promise<void> {
   await legend.getByText(/\d/).waitFor();
 }
 
+/** Nothing else reads the history of a key meanwhile. */
+async function checkCountedOnce(http: HttpCaller): Promise<void> {
+  const answers = await Promise.all(Array.from({ length: 10 }, () => http.outcome("GET history/lost")));
+  assert.equal(new Set(answers), new Set(["503 UNAVAILABLE"]));
+  const text = async (path: string) => (await fetch(`http://127.0.0.1:${http.port}/${path}`)).text();
+  const counts = (await text("metrics")).matchAll(
+    /^sundial_calls_total\{procedure="history",status="(?!OK)\w+"\} (\d+)/gm,
+  );
+  assert.is(
+    counts.reduce((sum, [, count]) => sum + Number(count), 0),
+    10,
+  );
+}
+
 function oneLine(text: string): string {
   return text.replace(/\s+/g, " ").trim();
 }
@@ -78,6 +92,7 @@ async function checkOutages({ cluster, ports }: HttpCluster): Promise<void> {
     await leases.close();
 
     const status = await open("/");
+    await checkCountedOnce(new HttpCaller(ports[2]!));
     await checkTraffic(status, new HttpCaller(ports[2]!));
     await status
       .getByText(/^Not responding since \d/)

@@ -1,7 +1,6 @@
 import type { Write } from "../../../kv/bulk/base/steps.ts";
 import type { StoreReader } from "../../../kv/bulk/reading/store-reader.ts";
 import type { Plan } from "../../../kv/bulk/writing/plan.ts";
-import { nameOfEntry } from "../../../kv/document/marks.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData } from "../data-text.ts";
@@ -51,12 +50,8 @@ export async function printDiffs(
     const stored = revision === 0 ? [] : await reader.lookUp(keys, { revision, values: true });
     for (const [at, write] of page.entries()) {
       const { key, value } = write;
-      const edits = marks.ofKeys.get(key.toString())?.filter(({ name }) => name === nameOfEntry(name)) ?? [];
-      const difference = withTypes(
-        { key, before: stored[at], after: value && { value } },
-        edits.find(({ before }) => before !== undefined)?.before,
-        edits.find(({ after }) => after !== undefined)?.after,
-      );
+      const { before, after } = marks.marksOfValue(key);
+      const difference = withTypes({ key, before: stored[at], after: value && { value } }, before, after);
       await stdout.write(
         output === "json"
           ? `${JSON.stringify({ change: kindOf(write), ...differenceJson(difference, hex) })}\n`

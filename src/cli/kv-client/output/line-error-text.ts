@@ -1,6 +1,7 @@
 import type { LineError, Remedy } from "../../../kv/formats/line-error.ts";
 
 const REMEDIES: Readonly<Record<Remedy, string>> = {
+  splitFile: "split the file",
   chooseDocument: "choose one with --document, or repeat that option to merge several",
   chooseReferences:
     "add --references=expand to replace references with the file's values, or --references=text to store them as written",

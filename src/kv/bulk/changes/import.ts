@@ -44,6 +44,8 @@ export interface ImportRequest extends Selection {
   readonly hasRawPrefix: boolean;
   /** Nothing is written if a key of the import has changed after this revision. */
   readonly ifRevision?: number | undefined;
+  /** Limits the deletions to these key ranges. */
+  readonly ranges?: readonly KeySpan[] | undefined;
   /** Judges the resulting document. Nothing is written if that document changes before the first write. */
   readonly judge?: Judge | undefined;
 }
@@ -230,7 +232,7 @@ export class Import implements Change {
     const { reader, input, request } = this;
     const { findings } = plan;
     await input.checkRecordedRanges(findings);
-    const ranges = await this.rangesToClean(reader.kv, findings);
+    const ranges = request.ranges ?? (await this.rangesToClean(reader.kv, findings));
     this.owned = { ranges, wouldDelete: (entry) => input.provesAbsent(entry, new Findings()) };
     plan.marks.listed = ranges;
     const recorded = await this.checksOfRecordedPrefixes();

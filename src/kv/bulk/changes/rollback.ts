@@ -21,7 +21,7 @@ import { markedDirectoryOf, marksIn } from "../marks/stored-marks.ts";
 import { joinByKey, type KeyVersions, keysChangedAt, readableKeysChangedAt } from "../reading/differences.ts";
 import type { Exclusions } from "../reading/exclusions.ts";
 import { pagesOfRanges } from "../reading/included-ranges.ts";
-import { type BulkClient, type EntryPage, StoreReader } from "../reading/store-reader.ts";
+import type { EntryPage, StoreReader } from "../reading/store-reader.ts";
 import type { OwnedRanges } from "../writing/isolated-write.ts";
 import type { Plan } from "../writing/plan.ts";
 import { isRestored, Undo } from "./undo.ts";
@@ -58,9 +58,9 @@ export class Rollback implements Change {
   private startRevision: Promise<number> | undefined;
 
   /** @param startRevision  the revision to plan against, if it is not the current revision */
-  constructor(kv: BulkClient, request: RollbackRequest, startRevision?: number) {
+  constructor(reader: StoreReader, request: RollbackRequest, startRevision?: number) {
     const { revision, isUndo, ranges, exclusions } = request;
-    this.reader = new StoreReader(kv);
+    this.reader = reader;
     this.request = request;
     this.allowsBatches = request.allowsBatches;
     this.txn = request.txn;

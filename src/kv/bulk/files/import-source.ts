@@ -85,7 +85,11 @@ export async function openLayers(
   }
   const layers = inputs.map((layer) => ({ ...layer, chunks: chunksOf(layer.input) }));
   const pairs = (await pairsOfLayers(layers, options, allowsBlank)).map(sourcePairOf);
-  async function* read(): AsyncGenerator<SourcePair[]> {
+  return memorySource(pairs, isPiped);
+}
+
+export function memorySource(pairs: readonly SourcePair[], isPiped: boolean = false): ImportSource {
+  async function* read(): AsyncGenerator<readonly SourcePair[]> {
     yield pairs;
   }
   return { isPiped, read, [Symbol.asyncDispose]: async () => {} };
@@ -147,7 +151,7 @@ function configReader(
   };
 }
 
-function sourcePairOf(pair: ConfigPair): SourcePair {
+export function sourcePairOf(pair: ConfigPair): SourcePair {
   return { key: pair.key, value: pair.value, line: pair.line, expiry: "permanent", path: pair };
 }
 

@@ -208,6 +208,15 @@ export class MarkPlan {
     }
   }
 
+  /** Returns the marks of the value of a key that the plan writes or deletes. */
+  marksOfValue(key: Buffer): Pick<MarkEdit, "before" | "after"> {
+    const edits = this.ofKeys.get(key.toString())?.filter(({ name }) => name === nameOfEntry(name)) ?? [];
+    return {
+      before: edits.find(({ before }) => before !== undefined)?.before,
+      after: edits.find(({ after }) => after !== undefined)?.after,
+    };
+  }
+
   /** Returns the marks that a directory has after the change. */
   resultIn(directory: string): Marks {
     const marks = this.stored.marksOf(directory);

@@ -176,3 +176,29 @@ export class StoreReader<Client extends BulkClient = BulkClient> {
     return (await this.pages(options).next()).value!;
   }
 }
+
+/** Reads the store as it was at one revision, unless a read names another. A plan then depends on nothing that came later. */
+export class PinnedReader extends StoreReader {
+  readonly pinned: number;
+
+  constructor(kv: BulkClient, revision: number) {
+    super(kv);
+    this.pinned = revision;
+  }
+
+  override async *pages(options: PageOptions): AsyncGenerator<EntryPage, void> {
+    const revision = options.revision || this.pinned;
+    // Revision 0 is the empty store. In a request, it would mean the latest revision.
+    if (revision === 0) yield { entries: [], more: false, revision };
+    else yield* super.pages({ ...options, revision });
+  }
+
+  override async lookUp(
+    ...[keys, options, compared]: Parameters<StoreReader["lookUp"]>
+  ): Promise<(KvEntry | undefined)[]> {
+    const revision = options?.revision || this.pinned;
+    return revision === 0
+      ? keys.map(() => undefined)
+      : super.lookUp(keys, { ...options, revision }, compared);
+  }
+}

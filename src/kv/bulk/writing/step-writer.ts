@@ -85,7 +85,7 @@ export class StepWriter {
    */
   writeAtomically(steps: readonly Step[], unchanged?: readonly KvSpanOptions[]): Promise<void> {
     return this.commit(steps, (txn) => {
-      if (unchanged === undefined) return addChecks(txn, steps);
+      if (!unchanged?.length) return addChecks(txn, steps);
       for (const span of unchanged) txn.if(span).isUnchangedSince(this.plan.revision);
       for (const { key, modRevision } of steps) if (modRevision === 0) txn.if(key).hasRevision(0);
     });

@@ -448,7 +448,7 @@ export class Delivery implements TimeoutExtender {
     if (remainingMs <= 0 || this.failures.isHopeless()) throw this.noAnswer();
     this.endpoint = servers.after(this.endpoint);
     if (this.tries % servers.endpoints.length === 0) {
-      if (remainingMs <= ROUND_BACKOFF.minMs || this.wouldEndUncertain(remainingMs)) throw this.noAnswer();
+      if (remainingMs <= ROUND_BACKOFF.minMs || this.wouldTimeOut(remainingMs)) throw this.noAnswer();
       const delayMs = backoffDelayMs(
         this.tries / servers.endpoints.length,
         servers.world.random(),
@@ -462,12 +462,13 @@ export class Delivery implements TimeoutExtender {
 
   /**
    * Whether too little time is left for a server to report again that it has no quorum. Another attempt would time out,
-   * and turn a write that was certainly not applied into an uncertain write.
+   * and turn a write that was certainly not applied into an uncertain write. Within a server, it would count the request twice.
    */
-  private wouldEndUncertain(remainingMs: number): boolean {
+  private wouldTimeOut(remainingMs: number): boolean {
     // Allow a second attempt if the host name has several servers, because another of them may have a quorum.
     if (this.tries === 1 && this.endpoint.hasSeveralServers) return false;
-    return this.limits.isWrite && !this.mayBeApplied && remainingMs < this.giveUpMs;
+    const isCertain = this.limits.isWrite && !this.mayBeApplied;
+    return (isCertain || this.servers.policy.isInProcess === true) && remainingMs < this.giveUpMs;
   }
 
   /**

@@ -48,20 +48,22 @@ export async function pairsOfConfig(
   format: ConfigFormat,
   options: ConfigOptions = {},
 ): Promise<ConfigPair[] | undefined> {
-  return pairsOfText(await textOf(chunks), format, options);
+  const text = await textOfConfig(chunks);
+  return (await parserOf(format))(text, options);
 }
 
-async function pairsOfText(
-  text: string,
+/** Loads the parser of a format. The returned function is synchronous, so that a server can account for its time. */
+export async function parserOf(
   format: ConfigFormat,
-  options: ConfigOptions,
-): Promise<ConfigPair[] | undefined> {
+): Promise<(text: string, options: ConfigOptions) => ConfigPair[] | undefined> {
   const parse = await PARSERS[format]();
-  const root = parse(text, options);
-  if (root === undefined) return undefined;
-  const pairs = flatten(root);
-  checkPaths(pairs);
-  return pairs;
+  return (text, options) => {
+    const root = parse(text, options);
+    if (root === undefined) return undefined;
+    const pairs = flatten(root, options);
+    checkPaths(pairs);
+    return pairs;
+  };
 }
 
 /**
@@ -79,9 +81,10 @@ export async function pairsOfLayers(
   const inherited = new Map<string, string>();
   for (const { file, format, chunks, documents = [undefined] } of layers)
     try {
-      const text = await textOf(chunks);
+      const text = await textOfConfig(chunks);
+      const parse = await parserOf(format);
       for (const document of documents) {
-        const pairs = await pairsOfText(text, format, { ...options, document, inherited });
+        const pairs = parse(text, { ...options, document, inherited });
         const isOverride = parsed.length > 0 && /\S/.test(text);
         if (pairs === undefined && !isOverride && !allowsBlank)
           throw new LineError(1, "the file is empty", "acceptBlank");
@@ -97,7 +100,8 @@ export async function pairsOfLayers(
   return merged;
 }
 
-async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+/** @throws LineError */
+export async function textOfConfig(chunks: AsyncIterable<Uint8Array>): Promise<string> {
   const copies: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of unlessBinary(chunks)) {

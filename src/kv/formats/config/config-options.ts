@@ -1,3 +1,5 @@
+import type { SizeLimits } from "./limits.ts";
+
 /** `expand` replaces a reference with the value of an earlier line, and `$$` with `$`. `text` keeps both as written. */
 export type References = "expand" | "text";
 
@@ -8,4 +10,8 @@ export interface ConfigOptions {
   readonly references?: References | undefined;
   /** The values of earlier layers, to which a `.env` file can refer. */
   readonly inherited?: ReadonlyMap<string, string> | undefined;
+  /** Lower limits for JSON and YAML. */
+  readonly limits?: SizeLimits | undefined;
+  /** The lists and objects that the store has, by key. Each stays one value, and keeps its text unless its content changes. */
+  readonly storedJson?: ReadonlyMap<string, string> | undefined;
 }

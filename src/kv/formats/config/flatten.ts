@@ -1,5 +1,7 @@
+import { hasSameContent } from "../../document/document-json.ts";
 import { LineError } from "../line-error.ts";
 import { type MarkedPath, markOf } from "./config-marks.ts";
+import type { ConfigOptions } from "./config-options.ts";
 import type { ConfigMap, ConfigNode } from "./config-tree.ts";
 import { DEPTH_MAX, SizeBudget, tooDeep } from "./limits.ts";
 
@@ -15,19 +17,25 @@ export interface ConfigPair extends MarkedPath {
  * Returns a pair for each scalar, list and empty map. Its key is the path of names that leads to it, joined by slashes.
  * @throws LineError
  */
-export function flatten(root: ConfigNode): ConfigPair[] {
+export function flatten(root: ConfigNode, options: ConfigOptions): ConfigPair[] {
   if (root.kind !== "map")
     throw new LineError(
       root.line,
       `expected names with values, but found ${root.kind === "list" ? "a list" : "a single value"}`,
       "checkConfigFormat",
     );
-  return [...new Flattener().pairsIn(root, [], undefined)];
+  return [...new Flattener(options).pairsIn(root, [], undefined)];
 }
 
 /** Checks the limits as it goes, because a tree with shared nodes can be far larger than its file. */
 class Flattener {
-  private readonly budget = new SizeBudget();
+  private readonly budget: SizeBudget;
+  private readonly storedJson: ConfigOptions["storedJson"];
+
+  constructor({ limits, storedJson }: ConfigOptions) {
+    this.budget = new SizeBudget(limits);
+    this.storedJson = storedJson;
+  }
 
   *pairsIn(
     map: ConfigMap,
@@ -40,11 +48,13 @@ class Flattener {
       const unquoted = isUnquoted ? [...(unquotedAbove ?? []), path.length] : unquotedAbove;
       // No variable has a slash in its name, so a slash in a `.env` file separates levels.
       const names = value.kind === "untyped" ? name.split("/") : [...path, name];
-      if (value.kind === "map" && value.entries.size > 0) {
+      const stored = this.storedJson?.get(names.join("/"));
+      if (value.kind === "map" && value.entries.size > 0 && !stored?.startsWith("{")) {
         yield* this.pairsIn(value, names, unquoted);
         continue;
       }
-      const text = "text" in value ? this.counted(value.text, line) : this.jsonOf(value, depth, line);
+      let text = "text" in value ? this.counted(value.text, line) : this.jsonOf(value, depth, line);
+      if (stored !== undefined && !("text" in value) && hasSameContent(stored, text)) text = stored;
       const key = utf8Of(this.counted(names.join("/"), line), line);
       const mark = names.length === depth ? markOf(name, value) : undefined;
       yield { key, value: utf8Of(text, line), line, names, mark, unquoted };

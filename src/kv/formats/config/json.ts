@@ -3,6 +3,7 @@
  * 1.1, and hide repeated names.
  */
 import { createScanner, printParseErrorCode, visit } from "jsonc-parser";
+import type { ConfigOptions } from "./config-options.ts";
 import { addEntry, type ConfigList, type ConfigMap, type ConfigNode, emptyMap } from "./config-tree.ts";
 import { DEPTH_MAX, SizeBudget, tooDeep } from "./limits.ts";
 import { syntaxError } from "./syntax-error.ts";
@@ -27,9 +28,16 @@ const PROBLEMS: Readonly<Record<ReturnType<typeof printParseErrorCode>, string>>
   "<unknown ParseErrorCode>": "the syntax is invalid",
 };
 
-/** @throws LineError */
-export function parseJson(text: string): ConfigNode | undefined {
-  const tree = new TreeBuilder();
+/**
+ * @param budget  shared if several texts have one limit
+ * @throws LineError
+ */
+export function parseJson(
+  text: string,
+  { limits }: ConfigOptions = {},
+  budget: SizeBudget = new SizeBudget(limits),
+): ConfigNode | undefined {
+  const tree = new TreeBuilder(budget);
   // The parser counts lines from 0.
   visit(
     text,
@@ -80,9 +88,13 @@ export function firstNames(text: string): Set<string> | undefined {
 /** Builds the tree from the parser's events. */
 class TreeBuilder {
   root: ConfigNode | undefined;
-  private readonly budget = new SizeBudget();
+  private readonly budget: SizeBudget;
   private readonly enclosing: (ConfigMap | ConfigList)[] = [];
   private entry = { name: "", line: 0 };
+
+  constructor(budget: SizeBudget) {
+    this.budget = budget;
+  }
 
   open(node: ConfigMap | ConfigList): void {
     this.add(node);

@@ -7,7 +7,7 @@ import { DocumentError } from "../../document/document-error.ts";
 import { LineError } from "../line-error.ts";
 import type { ConfigNode } from "./config-tree.ts";
 import { parseJson } from "./json.ts";
-import { DEPTH_MAX } from "./limits.ts";
+import { DEPTH_MAX, type SizeBudget } from "./limits.ts";
 import { dependsOnReader, isStringInOldYaml, mayHaveType } from "./yaml-scalar.ts";
 
 type Node = DocumentNode | ConfigNode;
@@ -20,24 +20,29 @@ const KEYWORD = /^(?:y|n|yes|no|on|off|true|false|null|e[+-]?\d+)$/i;
 const NOT_IN_BLOCK = /^\s|\s\n$|[^\S\n]$|\n[ \t]+\n|[^\P{C}\n\t]|[\u2028\u2029]/u;
 /** The characters that JSON leaves as they are, but that YAML forbids or takes for a line end. */
 const UNPRINTABLE = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
+/** A string gets quotes if the indentation of its lines would be this many times as long as the string. */
+const BLOCK_GROWTH_MAX = 8;
 /** YAML limits a name to this length, unless `?` introduces it. */
 const IMPLICIT_NAME_MAX = 1024;
 
-/** @throws DocumentError */
-export function writeYaml(document: DocumentMap): string {
-  return `${blockOf(document, "") ?? "{}"}\n`;
+/**
+ * @param budget  limits the items of all lists and objects together
+ * @throws DocumentError
+ */
+export function writeYaml(document: DocumentMap, budget?: SizeBudget): string {
+  return `${blockOf(document, "", budget) ?? "{}"}\n`;
 }
 
 /** Returns the lines of a map or list, of which the first lacks its indentation. Returns undefined if there are no entries. */
-function blockOf(node: Node, indent: string): string | undefined {
+function blockOf(node: Node, indent: string, budget: SizeBudget | undefined): string | undefined {
   const inner = `${indent}  `;
   const lines: string[] = [];
   if (node.kind === "list")
-    for (const item of node.items) lines.push(`- ${blockOf(item, inner) ?? scalarOf(item, inner)}`);
+    for (const item of node.items) lines.push(`- ${blockOf(item, inner, budget) ?? scalarOf(item, inner)}`);
   if (node.kind === "map")
     for (const [name, entry] of node.entries) {
-      const value = "value" in entry ? entry.value : withJsonParsed(entry);
-      const block = blockOf(value, inner);
+      const value = "value" in entry ? entry.value : withJsonParsed(entry, budget);
+      const block = blockOf(value, inner, budget);
       const rest = block === undefined ? ` ${scalarOf(value, inner)}` : `\n${inner}${block}`;
       const isUnquoted = "unquotedNames" in node && node.unquotedNames?.has(name) && mayHaveType(name);
       lines.push(`${nameOf(isUnquoted ? name : stringOf(name), indent)}:${rest}`);
@@ -45,10 +50,10 @@ function blockOf(node: Node, indent: string): string | undefined {
   return lines.length === 0 ? undefined : lines.join(`\n${indent}`);
 }
 
-function withJsonParsed(node: DocumentNode): Node {
+function withJsonParsed(node: DocumentNode, budget: SizeBudget | undefined): Node {
   if (node.kind !== "json") return node;
   try {
-    return parseJson(node.text)!;
+    return parseJson(node.text, {}, budget)!;
   } catch (error) {
     throw error instanceof LineError ? notInYaml(node) : error;
   }
@@ -78,7 +83,8 @@ function scalarOf(node: Node, indent: string): string {
   if (kind === "number" && isStringInOldYaml(text) && !wasUnquoted) return `!!float ${text}`;
   if (kind !== "string") return text;
   if (wasUnquoted && dependsOnReader(text)) return text;
-  if (!text.includes("\n") || NOT_IN_BLOCK.test(text))
+  const lines = text.split("\n").length;
+  if (lines === 1 || lines * indent.length > BLOCK_GROWTH_MAX * text.length || NOT_IN_BLOCK.test(text))
     return mark === "string" ? quoted(text) : stringOf(text);
   const header = text.endsWith("\n") ? "|" : "|-";
   return `${header}\n${text.replace(/\n$/, "").replace(/^(?=.)/gm, indent)}`;

@@ -18,12 +18,12 @@ import { LineError } from "../line-error.ts";
 import type { ConfigOptions } from "./config-options.ts";
 import { addEntry, type ConfigEntry, type ConfigMap, type ConfigNode, emptyMap } from "./config-tree.ts";
 import { chooseDocument, type FileDocument } from "./documents.ts";
-import { DEPTH_MAX, SizeBudget, tooDeep, VALUES_MAX } from "./limits.ts";
+import { DEPTH_MAX, FILE_LIMITS, SizeBudget, tooDeep } from "./limits.ts";
 import { syntaxError } from "./syntax-error.ts";
 import { mayHaveType, STRING_TAGS, scalarOf } from "./yaml-scalar.ts";
 
-/** The number of tokens that the parser may hold. An entry with its indentation and line end has eight. */
-const TOKENS_MAX = 10 * VALUES_MAX;
+/** The number of tokens that the parser may hold for each value. An entry with its indentation and line end has eight. */
+const TOKENS_PER_VALUE = 10;
 /** Besides the maps and lists, the parser's stack holds the document and the current scalar. */
 const STACK_MAX = DEPTH_MAX + 2;
 
@@ -55,22 +55,27 @@ const NOT_A_COMMENT =
   "// and /* start no comment in YAML, so they would become part of a key or value; start a comment with #, or put the text in quotes";
 
 /** @throws LineError */
-export function parseYaml(text: string, { document: position }: ConfigOptions): ConfigNode | undefined {
+export function parseYaml(
+  text: string,
+  { document: position, limits = FILE_LIMITS }: ConfigOptions,
+): ConfigNode | undefined {
   const lines = new LineCounter();
-  const { document } = chooseDocument(validDocuments(text, lines), position) ?? {};
+  const tokens = tokensOf(text, lines, TOKENS_PER_VALUE * limits.values);
+  const { document } = chooseDocument(validDocuments(text, tokens, lines), position) ?? {};
   if (document === undefined) return undefined;
   const isLikeJson =
     STARTS_LIKE_JSON.test(text) || (isMap(document.contents) && document.contents.flow === true);
   const comment = isLikeJson ? COMMENT_IN_JSON : COMMENT_IN_YAML;
-  const root = new Converter(lines, comment).convert(document.contents, 1);
+  const root = new Converter(lines, comment, new SizeBudget(limits)).convert(document.contents, 1);
   return root.kind === "null" ? undefined : root;
 }
 
 function* validDocuments(
   text: string,
+  tokens: Iterable<CST.Token>,
   lines: LineCounter,
 ): Generator<FileDocument & { document: Document.Parsed }, void> {
-  for (const document of documentsOf(text, lines)) {
+  for (const document of documentsOf(text, tokens)) {
     const [error] = document.errors;
     if (error !== undefined) throw notYaml(text, lines.linePos(error.pos[0]).line, error.message);
     yield { document, line: lines.linePos(document.range[0]).line, hasContent: hasContent(document) };
@@ -82,14 +87,14 @@ function hasContent({ contents }: Document.Parsed): boolean {
   return contents.type !== "PLAIN" || contents.source !== "" || contents.tag !== undefined;
 }
 
-function* documentsOf(text: string, lines: LineCounter): Generator<Document.Parsed, void> {
+function* documentsOf(text: string, tokens: Iterable<CST.Token>): Generator<Document.Parsed, void> {
   // `addEntry` finds repeated names. The library's own check takes quadratic time.
   const composer = new Composer({ schema: "failsafe", resolveKnownTags: false, uniqueKeys: false });
   // The library collects every error. For a large file of another format, their stack traces would take gigabytes.
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
   try {
-    yield* composer.compose(tokensOf(text, lines), true, text.length);
+    yield* composer.compose(tokens, true, text.length);
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
   }
@@ -107,7 +112,7 @@ function notYaml(text: string, line: number, message: string): LineError {
 }
 
 /** Runs the parser token by token, to stop before an extreme file exhausts the memory or the stack. */
-function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token, void> {
+function* tokensOf(text: string, lines: LineCounter, tokensMax: number): Generator<CST.Token, void> {
   const parser = new Parser(lines.addNewLine);
   const currentLine = (): number => lines.linePos(parser.offset).line;
   lines.addNewLine(0);
@@ -119,8 +124,8 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token, void>
     }
     if (parser.stack.length > STACK_MAX) throw tooDeep(currentLine());
     tokens += 1;
-    if (tokens > TOKENS_MAX)
-      throw new LineError(currentLine(), `the file has more than ${TOKENS_MAX} YAML tokens; split it`);
+    if (tokens > tokensMax)
+      throw new LineError(currentLine(), `the file has more than ${tokensMax} YAML tokens`, "splitFile");
   }
   yield* parser.end();
 }
@@ -130,10 +135,11 @@ class Converter {
   private readonly lines: LineCounter;
   /** Matches unquoted text that was probably meant as a comment. */
   private readonly comment: RegExp;
-  private readonly budget = new SizeBudget();
+  private readonly budget: SizeBudget;
   private readonly anchors = new Map<string, ConfigNode>();
 
-  constructor(lines: LineCounter, comment: RegExp) {
+  constructor(lines: LineCounter, comment: RegExp, budget: SizeBudget) {
+    this.budget = budget;
     this.lines = lines;
     this.comment = comment;
   }

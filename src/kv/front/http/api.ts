@@ -128,30 +128,39 @@ export class HttpApi implements HttpService, ApiLoad {
       upload = this.bodyOf(request, route);
       const body = upload === undefined ? NO_BODY : await upload.read();
       releaseConnection = keepConnection(connection);
+      const requestOf = (from: Caller, idempotency?: Idempotency): ApiRequest => ({
+        kv: from.kv,
+        idempotency,
+        name,
+        query,
+        headers,
+        body,
+        clock: callers.port,
+        server: callers.port.options.advertise,
+        timeoutMs: callers.timeoutMs,
+        beginWait: (waiters) => {
+          // A request that may not wait still counts as in progress.
+          const signal = this.beginWait(request, from);
+          endAnswering();
+          upload?.keepWhileWaiting();
+          request.onEnd(connection.activity.beginWait(waiters));
+          return signal;
+        },
+        watchPages: from.watchPages,
+        memory: this.sender.memoryOf(request),
+        compute: from.compute,
+        retain: from.retain,
+      });
       const answer = (idempotency?: Idempotency): Promise<Reply> =>
-        this.answerInLane(request, caller, route, {
-          kv: caller.kv,
-          idempotency,
-          name,
-          query,
-          headers,
-          body,
-          clock: callers.port,
-          timeoutMs: callers.timeoutMs,
-          beginWait: (waiters) => {
-            // A request that may not wait still counts as in progress.
-            const signal = this.beginWait(request, caller);
-            endAnswering();
-            upload?.keepWhileWaiting();
-            request.onEnd(connection.activity.beginWait(waiters));
-            return signal;
-          },
-          watchPages: caller.watchPages,
-          memory: this.sender.memoryOf(request),
-          compute: caller.compute,
-          retain: caller.retain,
-        });
-      if (idempotencyKey === undefined || request.isSafe || route.isRepeatable) return await answer();
+        this.answerInLane(request, caller, route, requestOf(caller, idempotency));
+      if (idempotencyKey === undefined || request.isSafe || route.isRepeatable) {
+        const reply = await answer();
+        if (reply.isOutdated === undefined) return reply;
+        // The wait must not take a place in the lane of its route.
+        const watcher = callers.of(connection, "watches");
+        request.onEnd(watcher.retain());
+        return (await reply.isOutdated(requestOf(watcher))) ? await answer() : reply;
+      }
       return await answerOnce(idempotencyKey, caller, callers.port, answer);
     } catch (error) {
       // Count only the HTTP layer's own BUSY rejections. The store has already counted its own, which arrive as a

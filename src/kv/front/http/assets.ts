@@ -52,6 +52,11 @@ const SCRIPTS = [
   "activity",
   "activity-entry",
   "undo-dialog",
+  "types",
+  "type-field",
+  "document-view",
+  "document-editor",
+  "document-dialog",
 ].map((name) => `${name}.js`);
 
 const ASSETS: ReadonlyMap<string, Asset> = new Map([

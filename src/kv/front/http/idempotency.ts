@@ -92,8 +92,11 @@ export class Idempotency {
     return this.derive(`lease ${ttlMs} ${endsWithKeys}`);
   }
 
-  /** Binds the key to a request whose own call has no session. Fails if the key was used for another request. */
-  async claim(description: string): Promise<void> {
+  /**
+   * Binds the key to a request whose own call has no session. Fails if the key was used for another request.
+   * @returns the store's revision at the first claim
+   */
+  async claim(description: string, session: SessionPool = this.session): Promise<number> {
     // Embed the request's description in a check of a branch that never runs, so that the session's checksum depends on
     // it.
     const check = {
@@ -103,14 +106,11 @@ export class Idempotency {
       number: this.derive(description).readUIntBE(0, 6),
       value: new Uint8Array(0),
     };
-    await this.kv.transact(
-      [
-        { checks: [], ops: [] },
-        { checks: [check], ops: [] },
-      ],
-      {},
-      this.session,
-    );
+    const branches = [
+      { checks: [], ops: [] },
+      { checks: [check], ops: [] },
+    ];
+    return (await this.kv.transact(branches, {}, session)).revision;
   }
 
   /**

@@ -1,5 +1,11 @@
+import { jsonData } from "../../../base/json-data.ts";
 import type { TimePeriod } from "../../../base/time-period.ts";
+import { keysRetypedAt } from "../../bulk/marks/key-types.ts";
+import { StoreReader } from "../../bulk/reading/store-reader.ts";
+import { hasCode } from "../../client/calls/try-failure.ts";
 import { logEntryJson } from "../../client/keys/json-views.ts";
+import type { KvLogEntry } from "../../client/keys/revision-log.ts";
+import { isMarksKey } from "../../document/marks.ts";
 import { KV_EVENTS_MAX } from "../../gen/kv.ts";
 import { Problem } from "./problem.ts";
 import { pairsBytes, type Reply } from "./reply.ts";
@@ -19,6 +25,7 @@ export const LOG_ROUTES: readonly Route[] = [
       "after",
       "values",
       "withLocks",
+      "withoutMarks",
       "limit",
       ...READING,
     ],
@@ -65,14 +72,32 @@ async function log(request: ApiRequest): Promise<Reply> {
       `the log starts after revision ${options.after}, which does not exist yet`,
     );
   const { entries, next, isCutOff } = (await kv.log({ ...options, revision }).next()).value!;
+  const reader = query.flag("withoutMarks") ? new StoreReader(kv) : undefined;
+  const shown =
+    reader && (await Array.fromAsync(entries, (entry) => entryWithoutMarks(reader, entry, values)));
   return {
     dataBytes: pairsBytes(entries.flatMap(({ changes }) => changes)),
     buildJson: () => ({
       // Revision 0 reads the current revision, so the first writes to an empty store can appear.
       revision: revision || (entries[0]?.revision ?? 0),
-      entries: entries.map((entry) => logEntryJson(entry, { values })),
+      entries: shown?.flat() ?? entries.map((entry) => logEntryJson(entry, { values })),
       next,
       cutOff: isCutOff,
     }),
   };
+}
+
+/** If a revision has changed only marks, its changes are the keys that got another type. Without any, it is left out. */
+async function entryWithoutMarks(reader: StoreReader, entry: KvLogEntry, values: boolean): Promise<object[]> {
+  const { revision } = entry;
+  const changes = entry.changes.filter(({ key }) => !isMarksKey(key));
+  const json = logEntryJson({ ...entry, changes }, { values });
+  if (changes.length > 0) return [json];
+  const marksKeys = entry.changes.map(({ key }) => key);
+  const keys = await keysRetypedAt(reader, revision, marksKeys).catch((error: unknown) => {
+    if (hasCode(error, "COMPACTED")) return [];
+    throw error;
+  });
+  const retypings = keys.map((key) => ({ kind: "retype", ...jsonData("key", key), modRevision: revision }));
+  return keys.length === 0 ? [] : [{ ...json, changes: retypings }];
 }

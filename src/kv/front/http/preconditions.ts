@@ -4,12 +4,12 @@ import { invalid, Problem } from "./problem.ts";
 
 /* If-Match and If-None-Match (RFC 9110 §13.1). The entity tag of a key is the revision of its last change. */
 
-type Tags = "*" | readonly number[] | undefined;
+type Tags = "*" | readonly string[] | undefined;
 
 const NONE = new Uint8Array(0);
 
-export function etagOf(revision: number): string {
-  return `"${revision}"`;
+export function etagOf(tag: number | string): string {
+  return `"${tag}"`;
 }
 
 export function preconditionFailed(): Problem {
@@ -25,7 +25,9 @@ export function preconditionFailed(): Problem {
  */
 export function rejectPreconditions(headers: IncomingHttpHeaders, isSafe: boolean): void {
   if (headers["if-match"] === undefined && (isSafe || headers["if-none-match"] === undefined)) return;
-  throw invalid('If-Match and If-None-Match apply only to /v1/keys/{key}; in a transaction, use "if"');
+  throw invalid(
+    'If-Match and If-None-Match apply only to a single key or a document; in a transaction, use "if"',
+  );
 }
 
 export class Preconditions {
@@ -43,10 +45,15 @@ export class Preconditions {
   }
 
   /** Whether a read should return 304 Not Modified. Throws `Problem` if If-Match fails. */
-  isNotModified(revision: number): boolean {
-    const has = (tags: NonNullable<Tags>): boolean => tags === "*" || tags.includes(revision);
+  isNotModified(tag: number | string, exists: boolean = true): boolean {
+    const has = (tags: NonNullable<Tags>): boolean => (tags === "*" ? exists : tags.includes(String(tag)));
     if (this.match !== undefined && !has(this.match)) throw preconditionFailed();
     return this.noneMatch !== undefined && has(this.noneMatch);
+  }
+
+  /** @throws Problem unless a write may replace what has this tag */
+  require(tag: number | string, exists: boolean): void {
+    if (this.isNotModified(tag, exists)) throw preconditionFailed();
   }
 
   /**
@@ -54,7 +61,8 @@ export class Preconditions {
    * @throws Problem if they can never hold
    */
   checks(key: Uint8Array): KvCheck[][] {
-    const { match, noneMatch = [] } = this;
+    const match = revisionsIn(this.match);
+    const noneMatch = revisionsIn(this.noneMatch) ?? [];
     const check = (relation: KvRelation, number: number): KvCheck => ({
       field: KvField.KV_MOD_REVISION,
       relation,
@@ -73,19 +81,26 @@ export class Preconditions {
   }
 }
 
-/** Parses entity tags, and drops those that are not revisions. Quotes are optional, because shells remove them. */
+/** Drops the tags that are not revisions. */
+function revisionsIn(tags: Tags): "*" | number[] | undefined {
+  if (tags === undefined || tags === "*") return tags;
+  return tags
+    .filter((tag) => /^[1-9]\d{0,15}$/.test(tag))
+    .map(Number)
+    .filter(Number.isSafeInteger);
+}
+
+/** Parses entity tags. Quotes are optional, because shells remove them. */
 function tagsOf(header: string | undefined, takesWeak: boolean): Tags {
   if (header === undefined || header === "*") return header;
   const tags = header.split(",");
   if (tags.length > KV_BRANCHES_MAX)
     throw invalid(`If-Match and If-None-Match accept at most ${KV_BRANCHES_MAX} revisions`);
   return tags.flatMap((tag) => {
-    const [, weak, quoted, bare] = /^(W\/)?(?:"([^"]*)"|(\d+))$/.exec(tag.trim()) ?? [];
+    const [, weak, quoted, bare] = /^(W\/)?(?:"([^"]*)"|(\d+(?:-\d+)?))$/.exec(tag.trim()) ?? [];
     const text = quoted ?? bare;
     if (text === undefined)
       throw invalid('If-Match and If-None-Match must be * or quoted revisions, such as "12"');
-    return /^[1-9]\d{0,15}$/.test(text) && Number.isSafeInteger(Number(text)) && (takesWeak || !weak)
-      ? Number(text)
-      : [];
+    return takesWeak || !weak ? text : [];
   });
 }

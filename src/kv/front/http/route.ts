@@ -15,7 +15,7 @@ export interface ApiRequest {
   readonly kv: Store;
   /** The state for deduplicating retries, or undefined if the request has no Idempotency-Key. */
   readonly idempotency: Idempotency | undefined;
-  /** The key or name in the path, or in the parameter `key`. */
+  /** The key or name in the path, or in the parameter `key` or `prefix`. */
   readonly name: Buffer;
   readonly query: Query;
   readonly headers: IncomingHttpHeaders;
@@ -26,6 +26,8 @@ export interface ApiRequest {
   readonly memory: Pick<ResponseMemory, "bytes" | "tryHold" | "tryHoldInTurn" | "waitFor">;
   /** The cluster's clock, from which ages count back. */
   readonly clock: Pick<Clock, "timeOfDayMs">;
+  /** The address at which `kv_client` reaches this server. */
+  readonly server: string;
   /** How long the server may take for a call. */
   readonly timeoutMs: number;
   /**

@@ -3,6 +3,8 @@ import { askIdentity } from "../../client/admin/identity.ts";
 import { isShortenedWho } from "../../protocol/long-uris.ts";
 import { namesOfRights } from "../../protocol/right-text.ts";
 import { openApi } from "./assets.ts";
+import { DOCUMENT_ROUTES } from "./documents.ts";
+import { TYPE_ROUTES } from "./key-types.ts";
 import { KEY_ROUTES } from "./keys.ts";
 import { LEASE_KEY_ROUTES } from "./lease-keys.ts";
 import { LEASE_ROUTES } from "./leases.ts";
@@ -19,6 +21,8 @@ import { WATCH_ROUTES } from "./watches.ts";
 
 export const ROUTES: readonly Route[] = [
   ...KEY_ROUTES,
+  ...TYPE_ROUTES,
+  ...DOCUMENT_ROUTES,
   ...SEARCH_ROUTES,
   ...LOG_ROUTES,
   ...UNDO_ROUTES,
@@ -62,8 +66,9 @@ export function routeTo(method: string, path: string): { route: Route; rest: str
 }
 
 export function nameOf({ path }: Route, rest: string, query: Query): Buffer {
-  const given = query.bytes("key");
-  if (given !== undefined && rest !== "") throw invalid("the key is given twice");
+  const parameter = path.endsWith("{prefix}") ? "prefix" : "key";
+  const given = query.bytes(parameter);
+  if (given !== undefined && rest !== "") throw invalid(`the ${parameter} is given twice`);
   const name = given ?? percentDecoded(rest);
   if (name.length === 0 && path.includes("{"))
     throw invalid(`expected /v1/${path}; to list items, omit the trailing slash`);

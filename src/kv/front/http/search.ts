@@ -3,6 +3,7 @@ import { jsonData } from "../../../base/json-data.ts";
 import { endOfPrefix, keyAfter } from "../../client/arguments/key-value-bytes.ts";
 import { boundsOf } from "../../client/arguments/read-arguments.ts";
 import { separatorOf } from "../../client/keys/lists.ts";
+import { isMarksKey } from "../../document/marks.ts";
 import { KV_RANGE_MAX } from "../../gen/kv.ts";
 import type { KeySpan } from "../../protocol/arguments.ts";
 import { Allowance, isBefore } from "../../protocol/model/allowance.ts";
@@ -16,7 +17,16 @@ export const SEARCH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "search",
-    parameters: ["contains", "prefix", "separator", "limit", "cursor", "withLocks", "withoutLocks"],
+    parameters: [
+      "contains",
+      "prefix",
+      "separator",
+      "limit",
+      "cursor",
+      "withLocks",
+      "withoutLocks",
+      "withoutMarks",
+    ],
     lane: "listings",
     answer: search,
   },
@@ -71,7 +81,8 @@ class NameScan {
     this.separator = separator && separatorOf(separator);
     this.span = boundsOf({ prefix: query.bytes("prefix") ?? "" });
     this.limit = query.integer("limit", 1, KV_RANGE_MAX) ?? KV_RANGE_MAX;
-    this.matches = nameMatcher(query.bytes("contains") ?? Buffer.alloc(0));
+    const contains = nameMatcher(query.bytes("contains") ?? Buffer.alloc(0));
+    this.matches = query.flag("withoutMarks") ? (name) => contains(name) && !isMarksKey(name) : contains;
     this.position = cursorOf(query)?.from ?? this.span.start;
   }
 

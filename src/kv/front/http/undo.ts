@@ -7,6 +7,7 @@ import { Rollback, type RollbackRequest } from "../../bulk/changes/rollback.ts";
 import type { RestoreObstacle } from "../../bulk/checks/write-rules.ts";
 import { markedDirectoryOf } from "../../bulk/marks/stored-marks.ts";
 import { Exclusions } from "../../bulk/reading/exclusions.ts";
+import { StoreReader } from "../../bulk/reading/store-reader.ts";
 import { isConflict, isTooLarge } from "../../bulk/writing/step-writer.ts";
 import { boundsOf } from "../../client/arguments/read-arguments.ts";
 import { KvError } from "../../client/errors.ts";
@@ -40,7 +41,7 @@ export const UNDO_ROUTES: readonly Route[] = [
   },
 ];
 
-const SKIP_REASONS: Readonly<Record<RestoreObstacle, string>> = {
+export const SKIP_REASONS: Readonly<Record<RestoreObstacle, string>> = {
   lock: "lock",
   wouldOverwriteLock: "lock",
   hadLease: "lease",
@@ -65,7 +66,7 @@ async function undo(request: ApiRequest, isPreview: boolean): Promise<Reply> {
       void skipped.push({ ...jsonData("key", key), reason: SKIP_REASONS[reason] });
     const start = idempotency && (await revisionBeforeEarlierAttempt(kv, idempotency, selection, fact));
     const rollback = new Rollback(
-      kv,
+      new StoreReader(kv),
       { ...selection, onSkipped, txn: idempotency && (() => txnOnce(kv, idempotency, fact)) },
       start,
     );
@@ -122,7 +123,9 @@ async function revisionBeforeEarlierAttempt(
   fact: string,
 ): Promise<number | undefined> {
   if (!(await idempotency.isMarked(fact))) return undefined;
-  const changes = revisionsOf(await new Rollback(kv, selection).laterChanges(await kv.currentRevision()));
+  const changes = revisionsOf(
+    await new Rollback(new StoreReader(kv), selection).laterChanges(await kv.currentRevision()),
+  );
   const wereSeen = await Promise.all(
     changes.map((change) => idempotency.isMarked(`${fact} after ${change}`)),
   );

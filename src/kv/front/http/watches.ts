@@ -67,13 +67,22 @@ async function poll(request: ApiRequest): Promise<Reply> {
       reply: encodedReply({ buildJson: () => ({ changes, position }) }),
     };
   });
-  let page = await firstPage(reader, request.timeoutMs);
+  return (await untilChange(reader, deadline, request.timeoutMs)).reply;
+}
+
+/** Returns the first page that has changes, or the last page before the deadline. */
+export async function untilChange<Page extends { readonly hasChanges: boolean }>(
+  reader: WatchReader<Page>,
+  deadline: Deadline,
+  timeoutMs: number,
+): Promise<Page> {
+  let page = await firstPage(reader, timeoutMs);
   while (!page.hasChanges) {
     const next = await deadline.race(reader.next(() => storeWaitMs(deadline)));
     if (next === undefined) break;
     page = next;
   }
-  return page.reply;
+  return page;
 }
 
 /**

@@ -13,7 +13,10 @@ export type Outcome = KvStatus | Unanswered;
 /** The outcomes of calls, with their display names. */
 const OUTCOMES: readonly (readonly [Outcome, string])[] = [
   ...Object.entries(KvStatus).map(([name, status]) => [status, name.replace("KV_", "")] as const),
-  ...Object.entries(Unanswered).map(([name, outcome]) => [outcome, name] as const),
+  [Unanswered.REFUSED, "REFUSED"],
+  [Unanswered.FAILED, "FAILED"],
+  // KV_GONE has the name GONE.
+  [Unanswered.GONE, "ABANDONED"],
 ];
 /** The indexes in `counts` of outcomes that have no status. */
 const PLACES: Readonly<Record<Unanswered, number>> = { refused: 61, failed: 62, gone: 63 };

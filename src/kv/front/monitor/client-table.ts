@@ -111,7 +111,7 @@ export class ClientTable {
     // A connection that makes no call, such as a load balancer's probe, is not remembered.
     if (!this.rows.has(key) && calls === 0) return;
     const row: Row = this.rows.get(key) ?? { ...NO_CALLS, ...client };
-    row.calls += served;
+    row.calls += served + refusals;
     row.bytes += bytes;
     row.refusals += refusals;
     row.seenMs = nowMs;

@@ -30,8 +30,8 @@ export const MONITORING_PROCEDURES: ReadonlySet<string> = new Set<KvName>([
   "members",
 ]);
 
-/** A missing key and a condition that does not hold are ordinary answers of a working store. */
-const SUCCESS = /status="(OK|NOT_FOUND|CONFLICT)"/;
+/** A missing key or lease, and a condition that does not hold, are ordinary answers of a working store. */
+const SUCCESS = /status="(OK|NOT_FOUND|CONFLICT|GONE)"/;
 
 /** Computes rates and latencies from two polls of a server's metrics, taken `seconds` apart. */
 export function figuresBetween(before: Metrics, after: Metrics, seconds: number): Figures {

@@ -196,6 +196,9 @@ function serverData(
   if (!report.up) return { server, address, role: "down", reason: report.reason, downSinceMs, values: {} };
   const { header, status } = report;
   const started = metrics.find(({ name }) => name === "process_start_time_seconds")?.value;
+  const values: Record<string, number> = { memory_bytes: status.memoryBytes, ...valuesOf(metrics) };
+  if (values["connections"] !== undefined)
+    values["connections"] += report.resources?.find(({ name }) => name === "http_connections")?.used ?? 0;
   const seats = { [KvStanding.KV_VOTER]: isGateway(report) ? "gateway" : ROLES[status.role] } as Readonly<
     Record<KvStanding, string>
   >;
@@ -211,7 +214,7 @@ function serverData(
     isHistoryShort: (status.alarms & KV_ALARM_HISTORY_SHORT) !== 0,
     ...(started !== undefined && { startedMs: started * 1_000 }),
     ownMemoryBytes: ownMemoryOf(report),
-    values: { memory_bytes: status.memoryBytes, ...valuesOf(metrics) },
+    values,
   };
 }
 

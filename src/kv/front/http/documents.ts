@@ -1,0 +1,115 @@
+/** The keys under a prefix as one JSON or YAML document. */
+import { type DocumentMap, valuesOf } from "../../document/document.ts";
+import { jsonOfDocument } from "../../document/document-json.ts";
+import { SizeBudget } from "../../formats/config/limits.ts";
+import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
+import { Deadline } from "../../platform/deadline.ts";
+import { DOCUMENT_BODY_BYTES } from "../policy.ts";
+import { realClock } from "../real-ports.ts";
+import { etagOf, Preconditions } from "./preconditions.ts";
+import { invalid, Problem } from "./problem.ts";
+import { pairsBytes, problemReply, type Reply } from "./reply.ts";
+import type { ApiRequest, Route } from "./route.ts";
+import {
+  BEYOND_LIMITS,
+  DOCUMENT_LIMITS,
+  exists,
+  formatOf,
+  rangesOf,
+  readDocument,
+  type StoredDocument,
+  tagOf,
+  tooLarge,
+  withDocument,
+} from "./stored-document.ts";
+import { READING, readingOf } from "./times.ts";
+import { WatchReader } from "./watch-reader.ts";
+import { untilChange } from "./watches.ts";
+
+const SELECTION = ["prefix", "readableOnly"];
+
+/** A server that changes no document does not load the parsers. */
+export const DOCUMENT_ROUTES: readonly Route[] = [
+  {
+    method: "GET",
+    path: "documents/{prefix}",
+    parameters: [...SELECTION, "format", "metadata", "waitMs", ...READING],
+    isConditional: true,
+    lane: "listings",
+    answer: get,
+  },
+  {
+    method: "PUT",
+    path: "documents/{prefix}",
+    parameters: [...SELECTION, "format", "dryRun"],
+    bodyBytes: DOCUMENT_BODY_BYTES,
+    isConditional: true,
+    lane: "listings",
+    answer: async (request) => (await import("./document-changes.ts")).replace(request),
+  },
+  {
+    method: "POST",
+    path: "rollback/{prefix}",
+    parameters: [...SELECTION, "to", "dryRun"],
+    isConditional: true,
+    lane: "listings",
+    answer: async (request) => (await import("./document-changes.ts")).rollBack(request),
+  },
+];
+
+async function get(request: ApiRequest): Promise<Reply> {
+  const { name: prefix, query } = request;
+  const preconditions = new Preconditions(request.headers);
+  const format = formatOf(request, request.headers.accept) ?? "json";
+  const waitMs = query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? 0;
+  if (waitMs > 0 && (query.text("revision") !== undefined || query.flag("readableOnly")))
+    throw invalid("waitMs cannot be combined with revision or readableOnly");
+  const stored = await readDocument(request, await rangesOf(request), await readingOf(request));
+  if (stored === undefined)
+    throw tooLarge(request, BEYOND_LIMITS, ["export", `--format=${format}`, `--prefix=${prefix}`]);
+  const tag = tagOf(stored);
+  const revision = { "sundial-revision": String(stored.revision) };
+  const wait = waitMs === 0 ? {} : { isOutdated: waitForChange(stored.revision, waitMs) };
+  if (!exists(stored))
+    return {
+      ...problemReply(new Problem("NOT_FOUND", "the prefix has no values", { headers: revision })),
+      ...wait,
+    };
+  const headers = { ...revision, etag: etagOf(tag) };
+  if (preconditions.isNotModified(tag)) return { status: 304, headers, ...wait };
+  const reply = (contentType: string, build: (document: DocumentMap) => object | string): Reply => ({
+    headers,
+    contentType,
+    dataBytes: pairsBytes(stored.entries),
+    buildJson: () => withDocument(prefix, stored, build),
+  });
+  if (query.flag("metadata")) return reply("application/json", (document) => metadataOf(stored, document));
+  if (format === "json") return reply("application/json", jsonOfDocument);
+  const { writeYaml } = await import("../../formats/config/yaml-writer.ts");
+  // Every reply gets a final line end.
+  return reply("application/yaml", (document) =>
+    writeYaml(document, new SizeBudget(DOCUMENT_LIMITS)).slice(0, -1),
+  );
+}
+
+function metadataOf(stored: StoredDocument, document: DocumentMap): object {
+  const leased = stored.entries.filter(({ lease }) => lease !== undefined);
+  const expiring = new Set(leased.map(({ key }) => Buffer.from(key).toString()));
+  const settings = Array.from(valuesOf(document), ({ key, text, kind }) => ({
+    key,
+    value: text,
+    type: kind,
+    expires: expiring.has(key) || undefined,
+  }));
+  return { revision: stored.revision, etag: etagOf(tagOf(stored)), settings };
+}
+
+/** This is a function of its own, so that the wait keeps no document in memory. */
+function waitForChange(revision: number, waitMs: number): NonNullable<Reply["isOutdated"]> {
+  return async (request) => {
+    const reader = new WatchReader(request, { prefix: request.name, from: revision + 1 }, (batches) => ({
+      hasChanges: batches.some(({ changes }) => changes.length > 0),
+    }));
+    return (await untilChange(reader, new Deadline(realClock, waitMs), request.timeoutMs)).hasChanges;
+  };
+}
