@@ -60,6 +60,8 @@ export class DocumentDialog {
       this.command,
       element("div", { class: "row" }, this.cancel, this.confirm),
     );
+    // The dialog stays open during a write, so that the user learns its outcome.
+    this.dialog.addEventListener("cancel", (event) => this.cancel.disabled && event.preventDefault());
     this.dialog.addEventListener("close", () => {
       this.dialog.remove();
       if (this.mayHaveWritten) change.onWritten(this.isApplied);
@@ -116,7 +118,7 @@ export class DocumentDialog {
   async apply() {
     const hadUnknownOutcome = this.mayHaveWritten;
     this.cancel.textContent = "Close";
-    this.cancel.focus();
+    this.cancel.disabled = true;
     this.confirm.hidden = true;
     this.failure.textContent = "";
     this.status.textContent = "Writing…";
@@ -136,6 +138,8 @@ export class DocumentDialog {
       this.confirm.hidden = !isUncertain(error);
       await this.showFailure(error);
     }
+    this.cancel.disabled = false;
+    this.cancel.focus();
   }
 
   /** @param {unknown} error */

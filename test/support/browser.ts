@@ -37,7 +37,7 @@ export async function withPage(
     page.on("request", (request) => {
       if (!request.url().startsWith(new URL(url).origin)) complaints.push(`asks for ${request.url()}`);
     });
-    page.setDefaultTimeout(Number(process.env["PT"] ?? 60_000));
+    page.setDefaultTimeout(60_000);
     await page.goto(url);
     await body(page);
     assert.equal(complaints, []);

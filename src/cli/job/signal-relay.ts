@@ -3,12 +3,13 @@ import { isatty } from "node:tty";
 import { isUnderNohup } from "../../base/nohup.ts";
 import { isInForeground, type JobProcesses } from "../../base/os/job-processes.ts";
 
-/** These signals ask a program to end. SIGHUP is not among them, because it usually asks a service to reload. */
-const STOP_SIGNALS: readonly NodeJS.Signals[] = ["SIGINT", "SIGQUIT", "SIGTERM"];
+/** These signals ask a program to end. After SIGHUP a service usually reloads, and after SIGQUIT Java only prints its threads. */
+const STOP_SIGNALS: readonly NodeJS.Signals[] = ["SIGINT", "SIGTERM"];
 const OTHER_SIGNALS: readonly NodeJS.Signals[] = [
   "SIGABRT",
   "SIGALRM",
   "SIGHUP",
+  "SIGQUIT",
   "SIGUSR1",
   "SIGUSR2",
   "SIGWINCH",
@@ -38,8 +39,8 @@ export class SignalRelay {
 
   /** Whether a command has exited because of a signal to this process. `cause` is the signal that killed it, if any. */
   hasEndedCommand(cause: NodeJS.Signals | null): boolean {
-    return (
-      STOP_SIGNALS.some((signal) => this.received.has(signal)) || (cause !== null && this.received.has(cause))
+    return [...STOP_SIGNALS, "SIGQUIT" as const, cause].some(
+      (signal) => signal !== null && this.received.has(signal),
     );
   }
 

@@ -9,6 +9,8 @@ export interface Convention {
   readonly indexesLists: boolean;
   /** Whether a null has no variable, because the framework would reject empty text for a field of another type. */
   readonly omitsNulls: boolean;
+  /** Whether the framework takes variables that differ only in case for one. */
+  readonly ignoresCase?: boolean;
 }
 
 /** Converts a name of a document to its part of a variable's name, such as `max-size` to `MAX_SIZE`. */
@@ -24,6 +26,7 @@ export const CONVENTIONS: Readonly<Record<ConventionName, Convention>> = {
   dotnet: {
     separator: "__",
     part: (name) => name.replaceAll(":", "__"),
+    ignoresCase: true,
     indexesLists: true,
     omitsNulls: false,
   },
@@ -34,5 +37,5 @@ export const CONVENTIONS: Readonly<Record<ConventionName, Convention>> = {
     indexesLists: true,
     omitsNulls: false,
   },
-  pydantic: { separator: "__", part: variableName, indexesLists: false, omitsNulls: true },
+  pydantic: { separator: "__", part: variableName, indexesLists: false, omitsNulls: true, ignoresCase: true },
 };

@@ -18,8 +18,8 @@ export function variablesOf(
   convention: ConventionName = "plain",
 ): Map<string, DocumentValue> {
   const variables = new Variables(CONVENTIONS[convention]);
-  variables.addMap("", document);
-  return variables.values;
+  variables.addMap("", document, undefined);
+  return variables.winners();
 }
 
 /** Returns the name of a value's variable. The mark is that of its last name. */
@@ -34,38 +34,62 @@ function keepsName(name: string, mark: string | undefined): boolean {
   return mark === "variable" && NAME_IN_ENV_FILE.test(name);
 }
 
+interface Candidate {
+  readonly variable: string;
+  readonly value: DocumentValue;
+  /** The variable that the list would have, if this is one of its items. */
+  readonly list: string | undefined;
+}
+
 class Variables {
-  readonly values = new Map<string, DocumentValue>();
+  private readonly candidates: Candidate[] = [];
   private readonly convention: Convention;
-  /** The variables of the items of lists. */
-  private readonly items = new Set<string>();
 
   constructor(convention: Convention) {
     this.convention = convention;
   }
 
-  addMap(start: string, map: DocumentMap): void {
+  addMap(start: string, map: DocumentMap, enclosingList: string | undefined): void {
     const { part, separator, indexesLists, omitsNulls } = this.convention;
     for (const [name, node] of map.entries) {
+      const indexAt = indexesLists ? name.search(/\[\d+\]/) : -1;
+      const list = enclosingList ?? (indexAt < 0 ? undefined : start + part(name.slice(0, indexAt)));
       if (node.kind === "map") {
-        this.addMap(start + part(name) + separator, node);
+        this.addMap(start + part(name) + separator, node, list);
         continue;
       }
       const variable = start + (keepsName(name, node.mark) ? name : part(name));
       if (node.kind === "json" && indexesLists) {
         const tokens = jsonTokens(node.text);
-        this.addJson(variable, node, tokens.next().value!, tokens);
-      } else if (node.kind !== "null" || !omitsNulls) this.add(variable, node);
+        this.addJson({ variable, value: node, list: list ?? variable }, tokens.next().value!, tokens);
+      } else if (node.kind !== "null" || !omitsNulls) this.candidates.push({ variable, value: node, list });
     }
   }
 
+  /** A later layer wins under any spelling. Its list replaces the whole earlier list, but a single variable replaces no item. */
+  winners(): Map<string, DocumentValue> {
+    const identityOf = (variable: string): string =>
+      this.convention.ignoresCase ? variable.toUpperCase() : variable;
+    const listLayers = new Map<string, number>();
+    for (const { list, value } of this.candidates)
+      if (list !== undefined)
+        listLayers.set(identityOf(list), Math.max(value.layer, listLayers.get(identityOf(list)) ?? 0));
+    const winners = new Map<string, Candidate>();
+    for (const candidate of this.candidates) {
+      const { variable, value, list } = candidate;
+      if (list !== undefined && value.layer < listLayers.get(identityOf(list))!) continue;
+      const other = winners.get(identityOf(variable));
+      const isOverride =
+        other !== undefined && other.value.layer !== value.layer && (list ?? other.list) === undefined;
+      requireUsable(variable, value, isOverride ? undefined : other?.value);
+      if (!isOverride || value.layer > other.value.layer) winners.set(identityOf(variable), candidate);
+    }
+    return new Map(winners.values().map(({ variable, value }) => [variable, value]));
+  }
+
   /** Adds a variable for each scalar in the JSON value that begins with `first`, and consumes that value's tokens. */
-  private addJson(
-    variable: string,
-    whole: DocumentValue,
-    first: string,
-    tokens: Generator<string, void>,
-  ): void {
+  private addJson(place: Candidate, first: string, tokens: Generator<string, void>): void {
+    const { variable, value: whole } = place;
     if (variable.length > ITEM_NAME_MAX)
       throw new DocumentError(
         "NOT_A_VARIABLE",
@@ -74,8 +98,7 @@ class Variables {
       );
     if (first === "{}") return;
     if (first !== "[" && first !== "{") {
-      this.items.add(variable);
-      this.add(variable, { ...whole, kind: "string", text: textOfScalar(first) });
+      this.candidates.push({ ...place, value: { ...whole, kind: "string", text: textOfScalar(first) } });
       return;
     }
     const { part, separator } = this.convention;
@@ -85,16 +108,8 @@ class Variables {
       const name = first === "[" ? String(index++) : part(JSON.parse(next()));
       // A colon follows the name of a field.
       if (first === "{") next();
-      this.addJson(variable + separator + name, whole, next(), tokens);
+      this.addJson({ ...place, variable: variable + separator + name }, next(), tokens);
     } while (next() === ",");
-  }
-
-  /** A later layer wins under any spelling, but not against a single item, which would leave a mix of two lists. */
-  private add(variable: string, value: DocumentValue): void {
-    const other = this.values.get(variable);
-    const isOverride = other !== undefined && other.layer !== value.layer && !this.items.has(variable);
-    requireUsable(variable, value, isOverride ? undefined : other);
-    if (!isOverride || value.layer > other.layer) this.values.set(variable, value);
   }
 }
 

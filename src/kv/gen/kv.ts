@@ -3718,7 +3718,7 @@ export interface KvClientUse {
   /** the key ranges in the watch requests that are waiting now */
   readonly watches: number;
   readonly lockWaiters: number;
-  /** calls that were served */
+  /** calls that were served or refused */
   readonly callsPerSecond: number;
   /** requests and responses */
   readonly bytesPerSecond: number;

@@ -2,9 +2,15 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "uvu";
 import type { ConventionName } from "../../../src/kv/document/conventions.ts";
-import { type DocumentMap, type DocumentNode, documentOf } from "../../../src/kv/document/document.ts";
+import {
+  type DocumentMap,
+  type DocumentNode,
+  documentOf,
+  mergeInto,
+} from "../../../src/kv/document/document.ts";
 import { DocumentError } from "../../../src/kv/document/document-error.ts";
 import { indentJson, jsonOfDocument } from "../../../src/kv/document/document-json.ts";
+import { mergeSpellings } from "../../../src/kv/document/spellings.ts";
 import { variablesOf } from "../../../src/kv/document/variables.ts";
 
 interface Vector {
@@ -138,6 +144,47 @@ test("keys that cannot be variables are an error that names them", () => {
   );
   assert.throws(() => environmentOf({ a: "x\0y" }), { code: "NOT_A_VARIABLE" });
   assert.throws(() => environmentOf({ "": "x" }), { code: "NOT_A_VARIABLE" });
+});
+
+test("a later layer replaces the variable that the framework takes for the same, and a whole list", () => {
+  const variables = (convention: "dotnet" | "spring", ...layers: Record<string, string>[]) => {
+    const documents = layers.map((pairs, layer) =>
+      documentOf(
+        "",
+        Object.entries(pairs).map(([key, value]) => ({ key, value })),
+        layer,
+      ),
+    );
+    return Array.from(
+      variablesOf(documents.reduce(mergeInto), convention),
+      ([name, { text }]) => `${name}=${text}`,
+    );
+  };
+  assert.deepEqual(variables("dotnet", { "Db/Host": "dev" }, { DB__HOST: "prod" }), ["DB__HOST=prod"]);
+  assert.throws(() => variables("dotnet", { "Db/Host": "a", DB__HOST: "b" }), /both be the variable/);
+  for (const shared of [{ hosts: '["a","b"]' }, { "hosts[0]": "a", "hosts[1]/name": "b" }])
+    assert.deepEqual(variables("spring", shared, { "hosts[0]": "prod" }), ["HOSTS_0=prod"]);
+  assert.deepEqual(variables("spring", { "hosts[0]": "a", "hosts[1]": "b" }, { hosts: '["prod"]' }), [
+    "HOSTS_0=prod",
+  ]);
+});
+
+test("another spelling overrides a setting unless one layer has both", () => {
+  const merged = (...layers: Record<string, string>[]) => {
+    const documents = layers.map((pairs) =>
+      documentOf(
+        "",
+        Object.entries(pairs).map(([key, value]) => ({ key, value })),
+      ),
+    );
+    return JSON.parse(jsonOfDocument(mergeSpellings(documents)));
+  };
+  assert.deepEqual(merged({ maxSize: "1" }, { max_size: "2" }), { maxSize: 2 });
+  assert.deepEqual(merged({ "user/name": "a", username: "b" }, { username: "c" }), {
+    user: { name: "a" },
+    username: "c",
+  });
+  assert.deepEqual(merged({ "10.0.1.11": "1" }, { "10.0.11.1": "2" }), { "10.0.1.11": 1, "10.0.11.1": 2 });
 });
 
 test.run();

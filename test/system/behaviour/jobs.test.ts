@@ -215,6 +215,29 @@ onBothEngines({
     }
   },
 
+  async "a command that survives SIGQUIT, as Java does, is still restarted after a change"(site) {
+    const kv = site.client();
+    await kv.put("dumped/port", "80");
+    const script = "trap 'echo threads' QUIT; echo port $PORT; sleep 600 & while :; do wait; done";
+    const service = site.command(
+      "run",
+      "--env=dumped/",
+      "--env=spare/",
+      "--restart",
+      "--",
+      "sh",
+      "-c",
+      script,
+    );
+    await printed(service, /port 80/);
+    service.process.kill("SIGQUIT");
+    await printed(service, /threads/);
+    await kv.txn().delete("dumped/port").put("spare/port", "81").commit();
+    await printed(service, /port 81/);
+    service.process.kill("SIGTERM");
+    assert.match((await service.ended).stderr, 'no keys under "dumped/"');
+  },
+
   async "run --jitter restarts with the latest variables, and a stop does not wait for the delay"(site) {
     const kv = site.client();
     await kv.put("fleet/port", "80");

@@ -91,7 +91,7 @@ const TASKS: Record<string, (scene: Scene) => Promise<void>> = {
     await user.press("Edit");
     await scene.editYaml("proxy: null", "proxy: [");
     await user.sees(/^Line \d+: this is not YAML/, "dialog");
-    await user.press("Cancel");
+    await page.keyboard.press("Escape");
     await scene.editYaml("proxy: [", "proxy: squid");
     await user.sees("1 setting will change");
     await user.sees("The type changes from null to string.", "#changes");

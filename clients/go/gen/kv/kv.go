@@ -3575,7 +3575,7 @@ type KvClientUse struct {
 	// the key ranges in the watch requests that are waiting now
 	Watches     uint32
 	LockWaiters uint32
-	// calls that were served
+	// calls that were served or refused
 	CallsPerSecond float64
 	// requests and responses
 	BytesPerSecond float64

@@ -24,15 +24,15 @@ func compareKey(pair Pair, key string) int { return strings.Compare(pair.Key, ke
 
 // OfLayers merges the documents of several prefixes, of which later ones win (rule 21.12). The pairs must be in key order.
 func OfLayers(prefixes []string, pairs []Pair) (map[string]any, error) {
-	root := map[string]any{}
+	var layers []map[string]any
 	for _, prefix := range prefixes {
 		layer, err := Of(prefix, Under(prefix, pairs))
 		if err != nil {
 			return nil, err
 		}
-		mergeInto(root, layer)
+		layers = append(layers, layer)
 	}
-	return root, nil
+	return mergeSpellings(layers), nil
 }
 
 func mergeInto(earlier, later map[string]any) {

@@ -1,6 +1,5 @@
 """Live settings: the document under a prefix as one value that follows the store (section 21)."""
 
-import functools
 import logging
 import re
 from abc import ABC, abstractmethod
@@ -13,11 +12,12 @@ from .._errors import DecodeError, Error, is_outage
 from .._keys import Span
 from ..gen.kv import KV_SPANS_MAX
 from .cache import CacheFeed, OnError
-from .document import DocumentError, Documents, Node, merged
+from .document import DocumentError, Documents, Node
 from .fallback_file import FallbackFile, State, part_under
 from .scope import WHOLE_STORE
 from .setting_problems import Mismatch
 from .setting_types import filler_for
+from .spellings import merged_spellings
 
 _END_OF_NAME = re.compile(r"[/\[]|\Z")
 
@@ -184,7 +184,7 @@ class SettingsFeed[T]:
         if len(self._layers) == 1:
             return self._layers[0].of(state)
         layers = zip(self._prefixes, self._layers, strict=True)
-        return functools.reduce(merged, (layer.of(part_under(prefix, state)) for prefix, layer in layers))
+        return merged_spellings(layer.of(part_under(prefix, state)) for prefix, layer in layers)
 
     def _key_of(self, path: str, state: State) -> str:
         """Puts a path under the last prefix that has a value for it, or else under the last prefix."""

@@ -3423,7 +3423,7 @@ class KvClientUse:
     # the key ranges in the watch requests that are waiting now
     watches: int
     lock_waiters: int
-    # calls that were served
+    # calls that were served or refused
     calls_per_second: float
     # requests and responses
     bytes_per_second: float

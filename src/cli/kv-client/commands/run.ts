@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import { durationText } from "../../../base/duration.ts";
-import { partUnder } from "../../../kv/client/recipes/document-state.ts";
+import { type DocumentState, partUnder } from "../../../kv/client/recipes/document-state.ts";
 import type { ConventionName } from "../../../kv/document/conventions.ts";
 import { quoteKey } from "../../../kv/document/document-error.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";
@@ -55,12 +55,9 @@ export async function run(
     });
     if (followed === undefined) throw new CommandEnd(EXIT_INTERRUPTED);
     const { value, state } = followed.latest!;
-    // A layer may be empty on purpose, but its prefix may also be mistyped.
-    for (const prefix of wanted.prefixes)
-      if (partUnder(prefix, state).length === 0)
-        await context.note(`there are no keys under ${quoteKey(prefix)}`);
+    await noteEmptyLayers(context, wanted.prefixes, state);
     const program = new Program(context, runner, value, options.jitter ?? 0);
-    if (options.restart === true) void program.follow(followed, command[0]!);
+    if (options.restart === true) void program.follow(followed, wanted);
     else await followed.close();
     const { code } = await program.run(options.stopTimeout ?? DEFAULT_STOP_TIMEOUT_MS);
     if (code !== 0) throw new CommandEnd(code);
@@ -68,6 +65,16 @@ export async function run(
     await followed?.close();
     runner.close();
   }
+}
+
+/** A layer may be empty on purpose, but its prefix may also be mistyped, or deleted by mistake. */
+async function noteEmptyLayers(
+  { note }: CommandContext,
+  prefixes: readonly Buffer[],
+  state: DocumentState,
+): Promise<void> {
+  const empty = prefixes.filter((prefix) => partUnder(prefix, state).length === 0);
+  await Promise.all(empty.map((prefix) => note(`there are no keys under ${quoteKey(prefix)}`)));
 }
 
 function checked(
@@ -148,12 +155,16 @@ class Program {
   }
 
   /** Applies each valid version until the follower is closed. No problem with the store stops the command. */
-  async follow(followed: FollowedDocument<Environment>, name: string): Promise<void> {
+  async follow(
+    followed: FollowedDocument<Environment>,
+    { prefixes, command: [name] }: EnvironmentOptions,
+  ): Promise<void> {
     const { note } = this.context;
     try {
-      for await (const { value, revision } of followed.versions((version) => version)) {
+      for await (const { value, state, revision } of followed.versions((version) => version)) {
         if (isDeepStrictEqual(value, this.environment)) continue;
         this.environment = value;
+        void noteEmptyLayers(this.context, prefixes, state);
         void note(`restarting ${name} for revision ${revision}`);
         this.cancelRestart ??= processClock.after(Math.random() * this.jitterMs, () => this.outdated.abort());
       }

@@ -1,8 +1,8 @@
 /** Follows a document for the commands that pass it to a job. */
 import { ArgumentError } from "../../../kv/client/arguments/argument-error.ts";
 import { DocumentFollower } from "../../../kv/client/recipes/document-follower.ts";
-import { documentOfState } from "../../../kv/client/recipes/document-state.ts";
-import type { DocumentMap } from "../../../kv/document/document.ts";
+import { layersOfState } from "../../../kv/client/recipes/document-state.ts";
+import { type DocumentMap, mergeInto } from "../../../kv/document/document.ts";
 import { DocumentError } from "../../../kv/document/document-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -53,7 +53,7 @@ export async function followDocument<Value>(
       quietMs: debounceMs ?? DEFAULT_DEBOUNCE_MS,
       async read(state) {
         try {
-          return { value: convert(documentOfState(prefixes, state)) };
+          return { value: convert(layersOfState(prefixes, state).reduce(mergeInto)) };
         } catch (error) {
           if (error instanceof CommandFailure) return { error, summary: error.message };
           if (!(error instanceof DocumentError)) throw error;

@@ -1,6 +1,6 @@
 /** The keys under the prefixes of a document, at one revision. */
 import type { Buffer } from "node:buffer";
-import { type DocumentMap, documentOf, mergeInto } from "../../document/document.ts";
+import { type DocumentMap, documentOf } from "../../document/document.ts";
 import { fromLatin1 } from "../../protocol/model/latin1.ts";
 import type { CachedPair } from "./cached-pairs.ts";
 
@@ -15,18 +15,17 @@ export function partUnder(prefix: Buffer, state: DocumentState): DocumentState {
 }
 
 /**
- * Rebuilds the document of each prefix, and merges them (rule 21.12).
+ * Rebuilds the document of each prefix (rule 21.12).
  * @throws DocumentError
  */
-export function documentOfState(prefixes: readonly Buffer[], state: DocumentState): DocumentMap {
-  const layers = prefixes.map((prefix, layer) => {
+export function layersOfState(prefixes: readonly Buffer[], state: DocumentState): DocumentMap[] {
+  return prefixes.map((prefix, layer) => {
     const pairs = partUnder(prefix, state).map(({ key, value }) => ({
       key: textOrBytes(key),
       value: textOrBytes(value),
     }));
     return documentOf(prefix, pairs, layer);
   });
-  return layers.reduce(mergeInto);
 }
 
 export function isSameState(state: DocumentState, other: DocumentState | undefined): boolean {

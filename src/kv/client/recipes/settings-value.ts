@@ -2,11 +2,12 @@
 import type { Buffer } from "node:buffer";
 import { escapeControls } from "../../../base/quote-data.ts";
 import { isPromise } from "../../../oncrpc/late-result.ts";
+import { mergeSpellings } from "../../document/spellings.ts";
 import type { Deadline } from "../../platform/deadline.ts";
 import { KvDecodeError } from "../errors.ts";
 import type { KvSchema, SchemaIssue } from "../keys/codecs.ts";
 import type { Invalid, Reading } from "./document-follower.ts";
-import { type DocumentState, documentOfState } from "./document-state.ts";
+import { type DocumentState, layersOfState } from "./document-state.ts";
 import { changedPaths, type Field, fieldOf, fieldsAlong, inputOf } from "./settings-input.ts";
 import { chooseReadings, type JsonSchema, typesOf } from "./settings-types.ts";
 
@@ -39,7 +40,7 @@ export class SettingsReader<Value> {
   async read(state: DocumentState, deadline: Deadline): Promise<Reading<Value, KvDecodeError>> {
     let root: Field;
     try {
-      root = fieldOf(documentOfState(this.prefixes, state));
+      root = fieldOf(mergeSpellings(layersOfState(this.prefixes, state)));
       if (this.types !== undefined) chooseReadings(root, this.types);
     } catch (cause) {
       return this.invalid((cause as Error).message, cause);

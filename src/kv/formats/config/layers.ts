@@ -1,3 +1,4 @@
+import { foldedPath } from "../../document/spellings.ts";
 import { variableOfPath } from "../../document/variables.ts";
 import { LineError } from "../line-error.ts";
 import { quoteName } from "./config-tree.ts";
@@ -17,16 +18,22 @@ export function mergeLayers(layers: readonly (readonly ConfigPair[])[]): ConfigP
 }
 
 /**
- * Finds an entry of a `.env` file, such as `DB_HOST`, that is the same variable as another file's `db/host`. Neither would
- * replace the other.
+ * Finds an entry of a `.env` file, such as `DB_HOST` or `Db__Host`, that is the same variable as another file's `db/host`.
+ * Neither would replace the other.
  * @throws LineError
  */
 export function checkVariables(merged: readonly ConfigPair[], envFiles: ReadonlySet<string>): void {
   if (envFiles.size === 0) return;
-  for (const [variable, pairs] of Map.groupBy(merged, ({ names, mark }) => variableOfPath(names, mark))) {
+  const variableOf = ({ names, mark }: ConfigPair): string => variableOfPath(names, mark);
+  for (const pairs of Map.groupBy(merged, (pair) => foldedPath(variableOf(pair))).values()) {
     const entry = pairs.findLast(({ file }) => envFiles.has(file!));
-    const other = entry && pairs.find(({ file }) => file !== entry.file);
-    if (entry === undefined || other === undefined) continue;
+    if (entry === undefined) continue;
+    const variable = variableOf(entry);
+    // Two `.env` files can mean different variables by `http_proxy` and `HTTP_PROXY`.
+    const other = pairs.find(
+      (pair) => pair.file !== entry.file && (!envFiles.has(pair.file!) || variableOf(pair) === variable),
+    );
+    if (other === undefined) continue;
     const [name, otherName] = [entry, other].map(({ names }) => quoteName(names.join("/")));
     throw new LineError(
       entry.line,

@@ -27,7 +27,7 @@ import { hasBody, NO_BODY, RequestBody } from "./request-body.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import { nameOf, routeTo } from "./routes.ts";
 import type { HttpService } from "./server.ts";
-import { reconnectReply } from "./watches.ts";
+import { changesInTime, reconnectReply } from "./watches.ts";
 
 const LAST_ANSWERS_MS = 1_000;
 /** Decoded data up to this size needs no reservation, because its JSON can still be a small response. */
@@ -155,11 +155,11 @@ export class HttpApi implements HttpService, ApiLoad {
         this.answerInLane(request, caller, route, requestOf(caller, idempotency));
       if (idempotencyKey === undefined || request.isSafe || route.isRepeatable) {
         const reply = await answer();
-        if (reply.isOutdated === undefined) return reply;
+        if (reply.awaited === undefined) return reply;
         // The wait must not take a place in the lane of its route.
         const watcher = callers.of(connection, "watches");
         request.onEnd(watcher.retain());
-        return (await reply.isOutdated(requestOf(watcher))) ? await answer() : reply;
+        return (await changesInTime(requestOf(watcher), reply.awaited)) ? await answer() : reply;
       }
       return await answerOnce(idempotencyKey, caller, callers.port, answer);
     } catch (error) {

@@ -104,11 +104,12 @@ export async function rollBack(request: ApiRequest): Promise<Reply> {
   return changeDocument(request, {
     description: `rollback ${to}`,
     command: ["rollback", `--prefix=${prefix}`, `--to=${revision}`, "--batches"],
-    change: async (target, _stored, skipped) =>
-      restoration(target, revision, (key, reason) => {
-        if (SKIP_REASONS[reason] !== "lock")
-          skipped.push({ ...jsonData("key", key), reason: SKIP_REASONS[reason] });
-      }),
+    async change(target, _stored, skipped) {
+      return restoration(target, revision, (key, obstacle) => {
+        const reason = SKIP_REASONS[obstacle];
+        if (reason !== "lock") skipped.push({ ...jsonData("key", key), reason });
+      });
+    },
   });
 }
 

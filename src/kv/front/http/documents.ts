@@ -3,9 +3,7 @@ import { type DocumentMap, valuesOf } from "../../document/document.ts";
 import { jsonOfDocument } from "../../document/document-json.ts";
 import { SizeBudget } from "../../formats/config/limits.ts";
 import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
-import { Deadline } from "../../platform/deadline.ts";
 import { DOCUMENT_BODY_BYTES } from "../policy.ts";
-import { realClock } from "../real-ports.ts";
 import { etagOf, Preconditions } from "./preconditions.ts";
 import { invalid, Problem } from "./problem.ts";
 import { pairsBytes, problemReply, type Reply } from "./reply.ts";
@@ -23,8 +21,6 @@ import {
   withDocument,
 } from "./stored-document.ts";
 import { READING, readingOf } from "./times.ts";
-import { WatchReader } from "./watch-reader.ts";
-import { untilChange } from "./watches.ts";
 
 const SELECTION = ["prefix", "readableOnly"];
 
@@ -69,14 +65,14 @@ async function get(request: ApiRequest): Promise<Reply> {
     throw tooLarge(request, BEYOND_LIMITS, ["export", `--format=${format}`, `--prefix=${prefix}`]);
   const tag = tagOf(stored);
   const revision = { "sundial-revision": String(stored.revision) };
-  const wait = waitMs === 0 ? {} : { isOutdated: waitForChange(stored.revision, waitMs) };
+  const awaited = waitMs === 0 ? undefined : { prefix, after: stored.revision, waitMs };
   if (!exists(stored))
     return {
       ...problemReply(new Problem("NOT_FOUND", "the prefix has no values", { headers: revision })),
-      ...wait,
+      awaited,
     };
   const headers = { ...revision, etag: etagOf(tag) };
-  if (preconditions.isNotModified(tag)) return { status: 304, headers, ...wait };
+  if (preconditions.isNotModified(tag)) return { status: 304, headers, awaited };
   const reply = (contentType: string, build: (document: DocumentMap) => object | string): Reply => ({
     headers,
     contentType,
@@ -102,14 +98,4 @@ function metadataOf(stored: StoredDocument, document: DocumentMap): object {
     expires: expiring.has(key) || undefined,
   }));
   return { revision: stored.revision, etag: etagOf(tagOf(stored)), settings };
-}
-
-/** This is a function of its own, so that the wait keeps no document in memory. */
-function waitForChange(revision: number, waitMs: number): NonNullable<Reply["isOutdated"]> {
-  return async (request) => {
-    const reader = new WatchReader(request, { prefix: request.name, from: revision + 1 }, (batches) => ({
-      hasChanges: batches.some(({ changes }) => changes.length > 0),
-    }));
-    return (await untilChange(reader, new Deadline(realClock, waitMs), request.timeoutMs)).hasChanges;
-  };
 }

@@ -7,7 +7,7 @@ import { Deadline } from "../../platform/deadline.ts";
 import { DEFAULT_POLL_WAIT_MS } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import { Problem, problemOf } from "./problem.ts";
-import { encodedReply, type Reply } from "./reply.ts";
+import { type AwaitedChange, encodedReply, type Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import { firstRevisionOf } from "./times.ts";
 import { WatchReader } from "./watch-reader.ts";
@@ -70,8 +70,18 @@ async function poll(request: ApiRequest): Promise<Reply> {
   return (await untilChange(reader, deadline, request.timeoutMs)).reply;
 }
 
+export async function changesInTime(
+  request: ApiRequest,
+  { prefix, after, waitMs }: AwaitedChange,
+): Promise<boolean> {
+  const reader = new WatchReader(request, { prefix, from: after + 1 }, (batches) => ({
+    hasChanges: batches.some(({ changes }) => changes.length > 0),
+  }));
+  return (await untilChange(reader, new Deadline(realClock, waitMs), request.timeoutMs)).hasChanges;
+}
+
 /** Returns the first page that has changes, or the last page before the deadline. */
-export async function untilChange<Page extends { readonly hasChanges: boolean }>(
+async function untilChange<Page extends { readonly hasChanges: boolean }>(
   reader: WatchReader<Page>,
   deadline: Deadline,
   timeoutMs: number,

@@ -240,6 +240,27 @@ export const SETTINGS_SCENARIOS: Scenarios = {
     await client.says("cancel → -", "result → -", "settings layer-z/,layer-a → error INVALID");
   },
 
+  async "21.14: a later prefix wins in another spelling"({ drive, kv }) {
+    const client = drive();
+    await putDatabase(kv, "spelt-a/", "db0", 0);
+    await kv.txn().put("spelt-a/debug", "false").put("spelt-a/RATIO", "0.25").commit();
+    await kv
+      .txn()
+      .put("spelt-b/DB_HOST", "db1")
+      .put("spelt-b/Debug", "true")
+      .put("spelt-b/ratio", "0.5")
+      .commit();
+    await kv.put("spelt-c/DB/Port", "1");
+    await client.says(
+      "settings spelt-a/,spelt-b/,spelt-c/ → -",
+      "settings-value → db1:1",
+      "setting debug → true",
+      "setting ratio → 0.5",
+    );
+    await kv.put("spelt-c/db.host", "db2");
+    await repeatUntil(client, "settings-value", /^db2:1$/);
+  },
+
   async "21.9, 21.12: the fallback file has a line for each prefix"({ drive, proxy, kv }) {
     const file = join(scratchDirectory(), "settings.json");
     await putDatabase(kv, "lines-b/", "db1", 1);
