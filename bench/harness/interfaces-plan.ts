@@ -11,11 +11,15 @@ export interface ClientJob {
    *     watch     puts, until every watcher has received and checked each put
    *     lock      acquires and releases one lock
    *     settings  writes a counter beside the keys, and waits until the live settings have it
+   *     document  reads all keys as one document over HTTP. etcd returns them as a range.
+   *     replace   gives all 100 values of the caller's own document new text. etcd puts them in one transaction.
    */
-  readonly kind: "get" | "put" | "range" | "txn" | "watch" | "lock" | "settings";
+  readonly kind: "get" | "put" | "range" | "txn" | "watch" | "lock" | "settings" | "document" | "replace";
   /** The number of keys. They exist before the job starts. */
   readonly keys: number;
   readonly valueBytes: number;
+  /** If set, the values are JSON, and a reader converts each of them to this form. */
+  readonly decoding?: "text" | "json" | undefined;
   /** Each caller has one call at a time. */
   readonly callers: number;
   readonly watchers: number;
@@ -39,6 +43,11 @@ export function keyAt(number: number): string {
 /** Returns the value that a key always has. It is text, so that JSON and the command line can carry it unchanged. */
 export function valueAt(number: number, bytes: number): string {
   return "".padEnd(bytes, `${digitsOf(number)}-abcdefghijklmnopqrstuvwxyz-`);
+}
+
+/** Like `valueAt`, for a job with a `decoding`. */
+export function jsonAt(number: number, bytes: number): string {
+  return `${`{"id":${number},"on":true,"tags":["a","b"],"name":"`.padEnd(bytes - 2, "x")}"}`;
 }
 
 /** Returns the prefix of the 1,000 keys that include this key. */

@@ -20,6 +20,9 @@ const SMALL: Data = { keys: 10_000, valueBytes: 256 };
 const SHORT: Data = { keys: 10_000, valueBytes: 100 };
 const LARGE: Data = { keys: 200, valueBytes: 65_536 };
 const FEW: Data = { keys: 100, valueBytes: 20 };
+const RECORDS: Data = { keys: 10_000, valueBytes: 100, decoding: "text" };
+const DOCUMENT: Data = { keys: 200, valueBytes: 20 };
+const ONE_KEY: Data = { keys: 1, valueBytes: 256 };
 
 interface Job {
   readonly name: JobName;
@@ -27,12 +30,25 @@ interface Job {
   readonly kind: ClientJob["kind"];
   readonly data: Data;
   readonly callers: number;
+  readonly decoding?: ClientJob["decoding"];
 }
 
 const JOBS: readonly Job[] = [
   { name: "get", title: "get", kind: "get", data: SMALL, callers: 64 },
   { name: "get-large", title: "get of 64 KiB", kind: "get", data: LARGE, callers: 8 },
   { name: "range", title: "range of 1,000 keys", kind: "range", data: SHORT, callers: 4 },
+  ...(["text", "json"] as const).flatMap((name): Job[] => {
+    const shared = { name, data: RECORDS, decoding: name };
+    const form = name === "text" ? "text" : "JSON";
+    return [
+      { ...shared, title: `get as ${form}`, kind: "get", callers: 64 },
+      { ...shared, title: `range of 1,000 keys as ${form}`, kind: "range", callers: 4 },
+      { ...shared, title: `put to ${WATCHERS} watchers of ${form}`, kind: "watch", callers: 8 },
+    ];
+  }),
+  { name: "document", title: "document of 200 values", kind: "document", data: DOCUMENT, callers: 4 },
+  { name: "document", title: "replacing 100 values", kind: "replace", data: DOCUMENT, callers: 4 },
+  { name: "hot-key", title: "put of one key", kind: "put", data: ONE_KEY, callers: 64 },
   { name: "put", title: "put", kind: "put", data: SMALL, callers: 64 },
   { name: "put-large", title: "put of 64 KiB", kind: "put", data: LARGE, callers: 8 },
   { name: "txn", title: "check and three puts", kind: "txn", data: SMALL, callers: 64 },
@@ -125,9 +141,9 @@ export async function clientRows(setup: Setup): Promise<Comparison[]> {
 }
 
 function clientsFor({ isSelected }: Setup, job: Job): Client[] {
-  return CLIENTS.filter(
-    ({ name }) => isSelected(name, job.name) && !(name === "http" && job.kind === "settings"),
-  );
+  const appliesTo = (name: InterfaceName): boolean =>
+    name === "http" ? job.kind !== "settings" && job.decoding === undefined : job.name !== "document";
+  return CLIENTS.filter(({ name }) => isSelected(name, job.name) && appliesTo(name));
 }
 
 /** A job with few operations per second would not warm the servers by itself, so both clusters first serve watched puts. */
@@ -152,6 +168,7 @@ async function measureRow(
   const plan: ClientJob = {
     ...job.data,
     kind: job.kind,
+    decoding: job.decoding,
     callers: client.name === "python" ? 1 : job.callers,
     watchers: job.kind === "watch" ? WATCHERS : 0,
     measureMs: setup.quick ? QUICK_TURN_MS : turnMs,

@@ -17,7 +17,7 @@ export interface Setup extends PartContext {
   readonly goClient: string;
 }
 
-export type Data = Pick<ClientJob, "keys" | "valueBytes">;
+export type Data = Pick<ClientJob, "keys" | "valueBytes" | "decoding">;
 
 /** The leader of one cluster. */
 export interface Store {

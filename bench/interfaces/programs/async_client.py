@@ -82,7 +82,7 @@ class Runner:
                 raise ValueError("two callers hold the lock")
             self._holders -= 1
 
-    async def _follow(self, watcher: int, changes: AsyncIterator[tuple[bytes, bytes]]) -> None:
+    async def _follow(self, watcher: int, changes: AsyncIterator[tuple[bytes, object]]) -> None:
         async for key, value in changes:
             self._job.check(key, value)
             self._job.changes_seen[watcher] += 1
@@ -102,9 +102,10 @@ class Runner:
         return change
 
 
-async def main(name: str, address: str, job: str) -> None:
-    store: Store = EtcdStore(address) if name == "etcd" else SundialStore(address)
-    await Runner(store, ClientJob(job)).serve()
+async def main(name: str, address: str, text: str) -> None:
+    job = ClientJob(text)
+    store: Store = (EtcdStore if name == "etcd" else SundialStore)(address, job.decoding)
+    await Runner(store, job).serve()
     await store.close()
 
 

@@ -5,25 +5,34 @@ from collections.abc import AsyncIterator
 from contextlib import AbstractAsyncContextManager
 from typing import Any, Protocol
 
-from client_job import COUNTER_KEY, DATA_PREFIX, LOCK_NAME, SETTINGS_PREFIX, TIMEOUT_SECONDS, Pairs, Settings
+from client_job import (
+    CONVERSIONS,
+    COUNTER_KEY,
+    DATA_PREFIX,
+    LOCK_NAME,
+    SETTINGS_PREFIX,
+    TIMEOUT_SECONDS,
+    Pairs,
+    Settings,
+)
 
 import sundial
 from sundial import Branch, Span, check, op
 
 
 class Store(Protocol):
-    async def get(self, key: bytes) -> bytes | None: ...
+    async def get(self, key: bytes) -> object: ...
 
     async def put(self, key: bytes, value: bytes) -> None: ...
 
-    async def values_under(self, prefix: bytes) -> list[bytes]: ...
+    async def values_under(self, prefix: bytes) -> list[object]: ...
 
     async def txn(self, pairs: Pairs) -> None:
         """Writes all pairs. Raises an error unless the first key already has its value."""
 
     def lock(self) -> AbstractAsyncContextManager[object]: ...
 
-    async def watch(self) -> AsyncIterator[tuple[bytes, bytes]]:
+    async def watch(self) -> AsyncIterator[tuple[bytes, object]]:
         """Returns when the watch is established."""
 
     def settings(self) -> AsyncIterator[Settings]:
@@ -33,18 +42,20 @@ class Store(Protocol):
 
 
 class SundialStore:
-    def __init__(self, address: str) -> None:
+    def __init__(self, address: str, decoding: str | None) -> None:
         self._kv = sundial.aio.Client([address], timeout=TIMEOUT_SECONDS)
+        codec: Any = sundial.codec.TEXT if decoding == "text" else sundial.codec.json()
+        self._reader: Any = self._kv.namespace("", codec=codec) if decoding else self._kv
 
-    async def get(self, key: bytes) -> bytes | None:
-        pair = await self._kv.get(key)
+    async def get(self, key: bytes) -> object:
+        pair = await self._reader.get(key)
         return pair.value if pair else None
 
     async def put(self, key: bytes, value: bytes) -> None:
         await self._kv.put(key, value)
 
-    async def values_under(self, prefix: bytes) -> list[bytes]:
-        return [pair.value async for pair in self._kv.scan(Span.prefix(prefix))]
+    async def values_under(self, prefix: bytes) -> list[object]:
+        return [pair.value async for pair in self._reader.scan(Span.prefix(prefix))]
 
     async def txn(self, pairs: Pairs) -> None:
         await self._kv.txn(Branch(when=[check.equals(*pairs[0])], then=[op.put(*pair) for pair in pairs]))
@@ -52,8 +63,8 @@ class SundialStore:
     def lock(self) -> AbstractAsyncContextManager[object]:
         return self._kv.lock(LOCK_NAME)
 
-    async def watch(self) -> AsyncIterator[tuple[bytes, bytes]]:
-        changes = await self._kv.watch(Span.prefix(DATA_PREFIX))
+    async def watch(self) -> AsyncIterator[tuple[bytes, object]]:
+        changes = await self._reader.watch(Span.prefix(DATA_PREFIX))
         return ((change.key, change.value) async for change in changes)
 
     async def settings(self) -> AsyncIterator[Settings]:
@@ -66,20 +77,23 @@ class SundialStore:
 
 
 class EtcdStore:
-    def __init__(self, address: str) -> None:
+    def __init__(self, address: str, decoding: str | None) -> None:
         host, port = address.split(":")
         # The type checker runs without the peers' packages.
         self._etcd: Any = importlib.import_module("aetcd").Client(host, int(port))
+        self._decoding = decoding
+        self._convert = CONVERSIONS[decoding]
 
-    async def get(self, key: bytes) -> bytes | None:
+    async def get(self, key: bytes) -> object:
         pair = await self._etcd.get(key)
-        return pair.value if pair else None
+        return self._convert(pair.value) if pair else None
 
     async def put(self, key: bytes, value: bytes) -> None:
         await self._etcd.put(key, value)
 
-    async def values_under(self, prefix: bytes) -> list[bytes]:
-        return [pair.value for pair in await self._etcd.get_prefix(prefix)]
+    async def values_under(self, prefix: bytes) -> list[object]:
+        pairs = await self._etcd.get_prefix(prefix)
+        return [self._convert(pair.value) for pair in pairs] if self._decoding else [pair.value for pair in pairs]
 
     async def txn(self, pairs: Pairs) -> None:
         build = self._etcd.transactions
@@ -91,9 +105,9 @@ class EtcdStore:
     def lock(self) -> AbstractAsyncContextManager[object]:
         return _EtcdLock(self._etcd.lock(LOCK_NAME))
 
-    async def watch(self) -> AsyncIterator[tuple[bytes, bytes]]:
+    async def watch(self) -> AsyncIterator[tuple[bytes, object]]:
         events = await self._etcd.watch_prefix(DATA_PREFIX)
-        return ((event.kv.key, event.kv.value) async for event in events)
+        return ((event.kv.key, self._convert(event.kv.value)) async for event in events)
 
     async def settings(self) -> AsyncIterator[Settings]:
         """etcd has no live settings. A program would read the keys once, and apply the events of a watch."""

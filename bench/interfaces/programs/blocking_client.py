@@ -5,6 +5,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable
+from typing import Any
 
 from client_job import (
     COUNTER_KEY,
@@ -22,11 +23,13 @@ from sundial import Branch, Span, check, op
 
 kv = sundial.Client([sys.argv[1]], timeout=TIMEOUT_SECONDS)
 job = ClientJob(sys.argv[2])
+codec: Any = sundial.codec.TEXT if job.decoding == "text" else sundial.codec.json()
+reader: Any = kv.namespace("", codec=codec) if job.decoding else kv
 
 
 def get() -> None:
     key = job.random_key()
-    pair = kv.get(key)
+    pair = reader.get(key)
     job.check(key, pair.value if pair else None)
 
 
@@ -36,7 +39,7 @@ def put() -> None:
 
 def read_range() -> None:
     key = job.random_key()
-    job.check_range(key, [pair.value for pair in kv.scan(Span.prefix(key[:-3]))])
+    job.check_range(key, [pair.value for pair in reader.scan(Span.prefix(key[:-3]))])
 
 
 def txn() -> None:
@@ -65,7 +68,7 @@ def follow_settings() -> Callable[[], None]:
 
 
 def start_watcher(watcher: int) -> None:
-    changes = kv.watch(Span.prefix(DATA_PREFIX))
+    changes = reader.watch(Span.prefix(DATA_PREFIX))
 
     def follow() -> None:
         for change in changes:

@@ -3,6 +3,7 @@
 import json
 import random
 import time
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 SETTINGS_PREFIX = b"bench/"
@@ -31,15 +32,25 @@ def value_at(number: int, size: int) -> bytes:
     return (pattern * (size // len(pattern) + 1))[:size]
 
 
+def json_at(number: int, size: int) -> bytes:
+    return (b'{"id":%d,"on":true,"tags":["a","b"],"name":"' % number).ljust(size - 2, b"x") + b'"}'
+
+
+#: How a reader of etcd converts each value, by the decoding of its job.
+CONVERSIONS: dict[str | None, Callable[[bytes], object]] = {None: bytes, "text": bytes.decode, "json": json.loads}
+
+
 class ClientJob:
     def __init__(self, text: str) -> None:
         fields = json.loads(text)
         self.kind: str = fields["kind"]
         self.callers: int = fields["callers"]
         self.seconds: float = fields["measureMs"] / 1000
-        self.pairs = [(key_at(number), value_at(number, fields["valueBytes"])) for number in range(fields["keys"])]
+        self.decoding: str | None = fields.get("decoding")
+        value_of = json_at if self.decoding else value_at
+        self.pairs = [(key_at(number), value_of(number, fields["valueBytes"])) for number in range(fields["keys"])]
         self.changes_seen = [0] * fields["watchers"]
-        self._values = dict(self.pairs)
+        self._values = {key: CONVERSIONS[self.decoding](value) for key, value in self.pairs}
         self._puts = 0
 
     def random_key(self) -> bytes:
@@ -52,11 +63,11 @@ class ClientJob:
     def txn_pairs(self, caller: int) -> Pairs:
         return self.pairs[TXN_KEYS * caller : TXN_KEYS * (caller + 1)]
 
-    def check(self, key: bytes, value: bytes | None) -> None:
+    def check(self, key: bytes, value: object) -> None:
         if value != self._values[key]:
             raise ValueError(f"{key!r} has a wrong value")
 
-    def check_range(self, key: bytes, values: list[bytes]) -> None:
+    def check_range(self, key: bytes, values: Sequence[object]) -> None:
         """Checks the values of the range that includes the key."""
         if len(values) != RANGE_KEYS:
             raise ValueError(f"a range has {len(values)} keys")

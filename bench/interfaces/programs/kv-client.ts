@@ -8,6 +8,7 @@ import {
   type ClientJob,
   COUNTER_KEY,
   DATA_PREFIX,
+  jsonAt,
   keyAt,
   LOCK_NAME,
   RANGE_KEYS,
@@ -19,11 +20,16 @@ import {
 
 const CATCH_UP_TIMEOUT_MS = 60_000;
 
-const { KvClient }: typeof Sundial = await import(new URL("../../../dist/kv/index.js", import.meta.url).href);
+const { KvClient, json, text }: typeof Sundial = await import(
+  new URL("../../../dist/kv/index.js", import.meta.url).href
+);
 const kv = new KvClient({ servers: [process.argv[2]!], timeoutMs: 60_000 });
 const job = JSON.parse(process.argv[3]!) as ClientJob;
 const keys = Array.from({ length: job.keys }, (_, number) => keyAt(number));
-const values = keys.map((_, number) => Buffer.from(valueAt(number, job.valueBytes)));
+const texts = keys.map((_, number) => (job.decoding ? jsonAt : valueAt)(number, job.valueBytes));
+const values = texts.map((value) => Buffer.from(value));
+const codec: Sundial.KvCodec<unknown> = job.decoding === "json" ? json() : text();
+const reader = job.decoding ? kv.namespace("", { codec }) : kv;
 const settingsEvents = new EventEmitter();
 let puts = 0;
 let changesSeen = 0;
@@ -32,9 +38,12 @@ let counter = 0;
 
 const randomKey = (): number => Math.floor(Math.random() * job.keys);
 
-function check(number: number, value: Uint8Array | undefined): void {
-  if (value === undefined || !values[number]!.equals(value))
-    throw new Error(`${keys[number]} has a wrong value`);
+function check(number: number, value: unknown): void {
+  const isRight =
+    value instanceof Uint8Array
+      ? values[number]!.equals(value)
+      : value === texts[number] || (value as { id?: number } | undefined)?.id === number;
+  if (!isRight) throw new Error(`${keys[number]} has a wrong value`);
 }
 
 async function put(): Promise<void> {
@@ -42,18 +51,19 @@ async function put(): Promise<void> {
   await kv.put(keys[number]!, values[number]!);
 }
 
-const OPERATIONS: Record<ClientJob["kind"], (caller: number) => Promise<void>> = {
+const OPERATIONS: Partial<Record<ClientJob["kind"], (caller: number) => Promise<void>>> = {
   put,
   watch: put,
   async get() {
     const number = randomKey();
-    check(number, (await kv.get(keys[number]!))?.value);
+    check(number, (await reader.get(keys[number]!))?.value);
   },
   async range() {
     const number = randomKey();
-    const { pairs } = await kv.range({ prefix: rangePrefixOf(number) });
+    const { pairs } = await reader.range({ prefix: rangePrefixOf(number) });
     if (pairs.length !== RANGE_KEYS) throw new Error(`a range has ${pairs.length} keys`);
-    check(number, pairs[number % RANGE_KEYS]!.value);
+    const read = pairs.map(({ value }) => value);
+    check(number, read[number % RANGE_KEYS]);
   },
   async txn(caller) {
     const first = TXN_KEYS * caller;
@@ -78,7 +88,7 @@ const OPERATIONS: Record<ClientJob["kind"], (caller: number) => Promise<void>> =
 };
 
 async function startWatcher(): Promise<void> {
-  const batches = kv.watchBatches({ prefix: DATA_PREFIX });
+  const batches = reader.watchBatches({ prefix: DATA_PREFIX });
   await batches.next();
   void (async () => {
     for await (const { changes } of batches) {
@@ -101,7 +111,7 @@ async function followSettings(): Promise<void> {
 }
 
 async function measure(): Promise<{ operations: number; seconds: number }> {
-  const operate = OPERATIONS[job.kind];
+  const operate = OPERATIONS[job.kind]!;
   const beganMs = performance.now();
   const endMs = beganMs + job.measureMs;
   let operations = 0;

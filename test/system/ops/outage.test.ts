@@ -116,12 +116,11 @@ testThatNeeds(
       for (const name of ["SundialNoLeader", "SundialServerDown", "SundialWritesFail"])
         assert.type(await total(port, alertQuery(name)), "number", name);
 
-      // More refusals widen the gap between their rate and that of the pings and scrapes.
       await Promise.all([failRequests(kv), failRequests(kv), failRequests(kv)]);
       const listed: KvClientUse[] = JSON.parse((await command("clients", "-o", "json")).stdout).clients;
       const { callsPerSecond, refusals } = listed.toSorted((a, b) => b.refusals - a.refusals)[0]!;
-      // The rate covers at most 20 seconds. Only pings, scrapes and this command's own calls have been served.
-      assert.ok(refusals >= 40 && callsPerSecond < refusals / 20, `${callsPerSecond}/s, ${refusals} refused`);
+      // The rate includes the refused calls, of which the last 20 seconds have at least 30.
+      assert.ok(refusals >= 40 && callsPerSecond >= 30 / 20, `${callsPerSecond}/s, ${refusals} refused`);
 
       const { exitCode, stderr } = await command("status");
       assert.is(exitCode, 3);

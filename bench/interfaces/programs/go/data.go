@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"log"
 	"slices"
@@ -16,6 +17,7 @@ const (
 	lockName       = "locks/bench"
 	rangeKeys      = 1000
 	txnKeys        = 3
+	replacedKeys   = 100
 
 	// A transaction of fill stays below both limits, which suit etcd's defaults.
 	fillKeys  = 100
@@ -32,6 +34,26 @@ type settings struct {
 	Keys    map[string]string
 }
 
+type record struct {
+	ID   int      `json:"id"`
+	On   bool     `json:"on"`
+	Tags []string `json:"tags"`
+	Name string   `json:"name"`
+}
+
+// conversions has what a reader does with each value, by the decoding of its job.
+var conversions = map[string]func(value []byte) any{
+	"":     func([]byte) any { return nil },
+	"text": func(value []byte) any { return string(value) },
+	"json": func(value []byte) any {
+		var decoded record
+		require(json.Unmarshal(value, &decoded))
+		return decoded
+	},
+}
+
+var use func(value []byte) any
+
 // data has each key with the value that it always has.
 type data []pair
 
@@ -40,6 +62,10 @@ func newData(job clientJob) data {
 	for number := range pairs {
 		pattern := fmt.Appendf(nil, "%08d-abcdefghijklmnopqrstuvwxyz-", number)
 		value := bytes.Repeat(pattern, job.ValueBytes/len(pattern)+1)[:job.ValueBytes]
+		if job.Decoding != "" {
+			value = fmt.Appendf(nil, `{"id":%d,"on":true,"tags":["a","b"],"name":"`, number)
+			value = append(append(value, bytes.Repeat([]byte("x"), job.ValueBytes-len(value)-2)...), `"}`...)
+		}
 		pairs[number] = pair{fmt.Sprintf("%s%08d", dataPrefix, number), value}
 	}
 	return pairs

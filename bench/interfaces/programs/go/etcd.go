@@ -29,6 +29,9 @@ func (s etcdStore) put(_ int, key string, value []byte) { must(s.client.Put(ctx,
 
 func (s etcdStore) scan(_ int, prefix string, sample int) (int, []byte) {
 	pairs := must(s.client.Get(ctx, prefix, clientv3.WithPrefix())).Kvs
+	for _, found := range pairs {
+		use(found.Value)
+	}
 	return len(pairs), pairs[sample].Value
 }
 

@@ -70,3 +70,17 @@ func (s etcdHTTP) watch(onPut func(key, value []byte)) {
 	stream := dial(s.connections[0].address).open("POST", "/v3/watch", request)
 	followLines(stream, `"created":true`, func(key, value []byte) { onPut(decode(key), decode(value)) })
 }
+
+func (s etcdHTTP) documentValue(caller, number int) []byte {
+	_, value := s.scan(caller, dataPrefix, number)
+	return value
+}
+
+func (s etcdHTTP) replace(caller int, prefix string, value []byte) {
+	var puts []byte
+	for number := range replacedKeys {
+		key := fmt.Sprintf("%sname%d", prefix, number)
+		puts = fmt.Appendf(puts, `,{"request_put":{"key":"%s","value":"%s"}}`, encode(key), encode(value))
+	}
+	requireSuccess(s.post(caller, "/v3/kv/txn", `{"success":[%s]}`, puts[1:]))
+}

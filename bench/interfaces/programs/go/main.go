@@ -39,6 +39,14 @@ type clientStore interface {
 	followSettings(onChange func(settings))
 }
 
+// documentStore has the further calls of HTTP.
+type documentStore interface {
+	// documentValue reads all keys with dataPrefix, and returns the value of one of them.
+	documentValue(caller, number int) []byte
+	// replace gives replacedKeys keys under the prefix this value.
+	replace(caller int, prefix string, value []byte)
+}
+
 // stores has the constructors by name. Each file adds its own, so that the others can be vetted without etcd's modules.
 var stores = map[string]func(address string, callers int) store{}
 
@@ -60,6 +68,7 @@ func main() {
 	require(json.Unmarshal([]byte(os.Args[4]), &job))
 	target := stores[os.Args[2]](os.Args[3], job.Callers)
 	data := newData(job)
+	use = conversions[job.Decoding]
 	switch os.Args[1] {
 	case "run":
 		(&runner{job: job, data: data, store: target}).serve()

@@ -17,7 +17,7 @@ const timeout = time.Minute
 
 // clientJob is the ClientJob of harness/interfaces-plan.ts.
 type clientJob struct {
-	Kind                                           string
+	Kind, Decoding                                 string
 	Keys, ValueBytes, Callers, Watchers, MeasureMs int
 }
 
@@ -26,15 +26,16 @@ type runner struct {
 	data  data
 	store store
 
-	puts, changesSeen, holders atomic.Int64
-	counter                    int
-	settings                   chan settings
+	puts, changesSeen, holders, versions atomic.Int64
+	counter                              int
+	settings                             chan settings
 }
 
 // serve measures once for each line of input.
 func (r *runner) serve() {
 	for range r.job.Watchers {
 		r.store.watch(func(key, value []byte) {
+			use(value)
 			r.data.checkPair(key, value)
 			r.changesSeen.Add(1)
 		})
@@ -79,7 +80,9 @@ func (r *runner) operate(caller int) {
 	switch r.job.Kind {
 	case "get":
 		number := rand.N(len(r.data))
-		r.data.check(number, r.store.get(caller, r.data[number].key))
+		value := r.store.get(caller, r.data[number].key)
+		use(value)
+		r.data.check(number, value)
 	case "put", "watch":
 		next := r.data[int(r.puts.Add(1))%len(r.data)]
 		r.store.put(caller, next.key, next.value)
@@ -91,6 +94,12 @@ func (r *runner) operate(caller int) {
 			log.Fatalf("a range has %d keys", count)
 		}
 		r.data.check(number, value)
+	case "document":
+		number := rand.N(len(r.data))
+		r.data.check(number, r.store.(documentStore).documentValue(caller, number))
+	case "replace":
+		value := strconv.AppendInt([]byte("version-"), r.versions.Add(1), 10)
+		r.store.(documentStore).replace(caller, fmt.Sprintf("documents/%d/", caller), value)
 	case "txn":
 		r.store.txn(caller, r.data[txnKeys*caller:][:txnKeys])
 	case "lock":

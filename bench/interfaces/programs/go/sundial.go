@@ -18,6 +18,7 @@ func (s sundialStore) put(_ int, key string, value []byte) { must(s.client.Put(c
 func (s sundialStore) scan(_ int, prefix string, sample int) (count int, value []byte) {
 	for found, err := range s.client.Scan(ctx, kv.Prefix(prefix)) {
 		require(err)
+		use(found.Value)
 		if count == sample {
 			value = found.Value
 		}

@@ -39,3 +39,16 @@ func (s sundialHTTP) lock(caller int) func() {
 func (s sundialHTTP) watch(onPut func(key, value []byte)) {
 	followLines(dial(s[0].address).open("GET", "/v1/events?prefix="+dataPrefix, nil), "event: ready", onPut)
 }
+
+func (s sundialHTTP) documentValue(caller, number int) []byte {
+	return field(s[caller].call("GET", "/v1/documents/"+dataPrefix, nil), fmt.Sprintf("%08d", number))
+}
+
+func (s sundialHTTP) replace(caller int, prefix string, value []byte) {
+	body := []byte("{")
+	for number := range replacedKeys {
+		body = fmt.Appendf(body, `"name%d":"%s",`, number, value)
+	}
+	body[len(body)-1] = '}'
+	s[caller].call("PUT", "/v1/documents/"+prefix+"?format=json", body)
+}

@@ -38,7 +38,7 @@ import { leaseBytes } from "../locks/lease-id.ts";
 import type { KvInput } from "./codecs.ts";
 import { KvKeyCondition, KvRangeCondition, wholeNumber } from "./conditions.ts";
 import { sendRequiringKeptKeys } from "./kept-leases.ts";
-import { type KvPair, ownBytes, type TakeBytes, takePair } from "./results.ts";
+import { type KvPair, ownBytes, type TakeBytes } from "./results.ts";
 import { type Scope, WHOLE_STORE } from "./scope.ts";
 
 /** A key range: either all keys with `prefix`, or the keys from `start` (inclusive) to `end` (exclusive). */
@@ -271,7 +271,7 @@ export class KvTransaction<
     checkExtraArgument(mistaken[0]);
     return this.step([opOf(KvOpKind.KV_OP_GET, keyBytes(this.scope.key(key)))], ([result]) => {
       const pair = result!.pairs[0];
-      return pair === undefined ? undefined : this.scope.pair(takePair(pair, this.take));
+      return pair === undefined ? undefined : this.scope.pairOfTransaction(pair, this.take);
     });
   }
 
@@ -282,7 +282,7 @@ export class KvTransaction<
     const { start, end } = boundsOf(this.scope.range(RANGE_IN_TRANSACTION_OPTIONS, range));
     const op = { ...opOf(KvOpKind.KV_OP_RANGE, start), end, number: limitOf(range) };
     return this.step([op], ([result]) => ({
-      pairs: result!.pairs.map((pair) => this.scope.pair(takePair(pair, this.take))),
+      pairs: result!.pairs.map((pair) => this.scope.pairOfTransaction(pair, this.take)),
       more: result!.more,
     }));
   }

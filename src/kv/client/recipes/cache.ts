@@ -109,7 +109,7 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
       signal: this.stop.signal,
       onRevision: (revision, changes) => this.publish(revision, changes),
       hides: (key) => scope.hides(key),
-      decodeError: (pair) => scope.decodeError(() => fromCached(pair)),
+      decodeError: (pair) => scope.decodeError(pair),
       onInvalid: (invalid) => this.reportInvalid(invalid),
     });
   }
@@ -135,7 +135,7 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
     this.requireReadable();
     const bytes = keyBytes(this.scope.key(key));
     const pair = this.feed.pairs.get(bytes);
-    if (pair !== undefined) return this.scope.pairWithText(fromCached(pair));
+    if (pair !== undefined) return this.scope.pairOfLatin1(pair);
     const { start, end } = this.bounds;
     if (Buffer.compare(bytes, start) >= 0 && (end.length === 0 || Buffer.compare(bytes, end) < 0))
       return undefined;
@@ -147,7 +147,7 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
   /** Returns copies of all pairs, in key order. It makes no request. */
   entries(): KvTypedPair<Value>[] {
     this.requireReadable();
-    return this.feed.pairs.sorted().map((pair) => this.scope.pairWithText(fromCached(pair)));
+    return this.feed.pairs.sorted().map((pair) => this.scope.pairOfLatin1(pair));
   }
 
   /**
@@ -274,7 +274,9 @@ export class KvCache<Value = Buffer<ArrayBuffer>> {
   }
 
   private change(kind: CachedChange["kind"], pair: CachedPair): KvTypedChange<Value> {
-    return this.scope.change({ kind, ...fromCached(pair) });
+    return kind === "put"
+      ? this.scope.pairOfLatin1({ kind, ...pair })
+      : this.scope.change({ kind, ...fromCached(pair) });
   }
 
   /** The default warning leaves out the codec's message, which may quote a secret. */

@@ -5,7 +5,8 @@ import { shellCommand } from "../../../base/shell-command.ts";
 import { endsInName } from "../../bulk/checks/separators.ts";
 import type { KvReadOptions } from "../../client/arguments/call-options.ts";
 import { boundsOf } from "../../client/arguments/read-arguments.ts";
-import type { EntryView } from "../../client/keys/entries.ts";
+import { type EntryView, mapEntries } from "../../client/keys/entries.ts";
+import { asView } from "../../client/keys/results.ts";
 import { type DocumentMap, documentOf } from "../../document/document.ts";
 import { DocumentError } from "../../document/document-error.ts";
 import { isMarksKey } from "../../document/marks.ts";
@@ -69,16 +70,18 @@ async function readIfRoom(
   let { revision = 0 } = reading;
   let bytes = 0;
   for (const range of ranges) {
-    let from: Buffer | undefined;
+    let from: Uint8Array | undefined;
     do {
       if (entries.length > 0 && !memory.tryHoldInTurn(DOCUMENT_ROOM_BYTES)) return "no room";
-      const page = await kv.entryViews({ ...reading, ...range, revision, from, values: true });
-      entries.push(...page.entries);
-      for (const { key, size } of page.entries) bytes += key.length + size;
+      const page = await kv.entryPage({ ...reading, ...range, revision, from, values: true });
+      mapEntries(page, asView, (entry) => {
+        entries.push(entry);
+        bytes += entry.key.length + entry.size;
+      });
       if (bytes > DOCUMENT_BYTES || hasTooManyValues(entries)) return undefined;
       revision ||= page.revision;
       from = page.next;
-    } while (from !== undefined);
+    } while (from.length > 0);
     // The store is still empty. A further read at revision 0 would see later writes.
     if (revision === 0) break;
   }

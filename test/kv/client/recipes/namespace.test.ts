@@ -43,6 +43,60 @@ simulated(
   },
 );
 
+simulated(
+  "every way to read gives values of their own, and an invalid value fails only when it is read",
+  async ({ kv }) => {
+    const values = [{ name: "a" }, { name: "Zürich" }, { name: "x".repeat(2_000) }];
+    const space = kv.namespace("n/", { codec: json<{ name: string }>() });
+    for (const [at, value] of values.entries()) await space.put(`ä${at}`, value);
+    await space.put("ascii", { name: "b" });
+    await kv.put("n/ö", "{");
+    await using cache = await space.cache({ onError() {} });
+    const state = async () => {
+      for await (const { kind, changes } of space.watchBatches({ withState: true }))
+        if (kind === "state") return changes;
+    };
+    const reads = {
+      range: async () => (await space.range()).pairs,
+      scan: () => Array.fromAsync(space.scan()),
+      entries: async () => (await space.entries({ values: true }).next()).value!.entries,
+      transaction: async () => (await space.txn().range({}).commit()).results[0].pairs,
+      state,
+      cache: async () => cache.entries(),
+    };
+    for (const [name, read] of Object.entries(reads))
+      for (let round = 0; round < 2; round++) {
+        const pairs = [...(await read())!];
+        const invalid = pairs.pop()!;
+        assert.is(keysOf(pairs), "ascii ä0 ä1 ä2", name);
+        assert.equal(
+          pairs.map(({ value }) => value),
+          [{ name: "b" }, ...values],
+          name,
+        );
+        assert.throws(() => invalid.value, /n\/ö/, name);
+        for (const { key, value } of pairs) {
+          assert.is(key.buffer.byteLength, key.length, name);
+          key.fill(0);
+          value!.name = "changed";
+        }
+      }
+  },
+);
+
+simulated("a codec that replaces fromBytes of a built-in codec may keep its bytes", async ({ kv }) => {
+  await kv.txn().put("n/a", "1").put("n/b", "22").commit();
+  const space = kv.namespace("n/", {
+    codec: { ...text(), fromBytes: (bytes) => `${bytes.buffer.byteLength}` },
+  });
+  await using cache = await space.cache();
+  for (const pairs of [(await space.range()).pairs, cache.entries()])
+    assert.equal(
+      pairs.map(({ value }) => value),
+      ["1", "2"],
+    );
+});
+
 simulated("conditions, numbered keys, locks and registrations are inside the namespace", async ({ kv }) => {
   await kv.put("q/outside", "");
   const space = kv.namespace("n/", { codec: int32Codec });

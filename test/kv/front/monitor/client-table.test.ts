@@ -52,6 +52,13 @@ test("rates include closed connections and then fade, and a departed client stay
   assert.equal(bench.after(CLIENT_KEPT_MS), ["a 2 0 0"]);
 });
 
+test("a client whose calls are refused has their rate, and comes before a quieter one", () => {
+  const bench = new Bench();
+  bench.connect({ peer: "quiet:1" }, 10);
+  bench.table.add({ peer: "failing:1" }, Object.assign(new ClientActivity(), { calls: 100, refusals: 100 }));
+  assert.equal(bench.after(10_000), ["failing 1 10 0", "quiet 1 1 100"]);
+});
+
 test("a silent connection is listed only while it is open, and another server's is never listed", () => {
   const bench = new Bench();
   bench.connect({ peer: "server:1", isKept: true }, 5);

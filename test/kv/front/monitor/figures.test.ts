@@ -31,11 +31,17 @@ test("rates are by the second, of what clients want, and without the looks of th
   assert.equal([writes, reads, busy, writeMs], [12, 4, 0.2, null]);
 });
 
-test("failed requests are no traffic, but a missing key and a conflict are", () => {
+test("failed requests are no traffic, but a missing key or lease and a conflict are", () => {
   const ended = (procedure: string, status: string): string => calls(procedure).replace("OK", status);
   const after = metrics({
     ...{ [START]: 7, [ended("put", "UNAVAILABLE")]: 8, [ended("put", "UNCERTAIN")]: 2 },
-    ...{ [ended("get", "NOT_FOUND")]: 3, [ended("get", "BUSY")]: 4, [bucket("0.01")]: 10 },
+    ...{
+      [ended("get", "NOT_FOUND")]: 2,
+      [ended("get", "GONE")]: 1,
+      [ended("get", "BUSY")]: 3,
+      [ended("get", "ABANDONED")]: 1,
+      [bucket("0.01")]: 10,
+    },
   });
   const { writes, failedWrites, reads, failedReads, writeMs } = figuresBetween(
     metrics({ [START]: 7 }),
