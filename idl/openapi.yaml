@@ -280,7 +280,7 @@ paths:
           schema: { type: boolean }
         - name: waitMs
           in: query
-          description: Waits this long for a change before it responds with status 304 or 404.
+          description: Waits this long for a change before it responds with status 304, 404 or 409.
           schema: { type: integer, minimum: 0, maximum: 60000, default: 0 }
         - $ref: "#/components/parameters/revision"
         - $ref: "#/components/parameters/serializable"
@@ -303,6 +303,12 @@ paths:
       summary: Replace a document
       description: Writes the values that differ and deletes the other keys, in one transaction. Keys with a lease stay.
       parameters:
+        - name: base
+          in: query
+          description: >-
+            The Sundial-Revision of the document that was edited. Only the settings that differ from it are changed. If another
+            client has changed one of them too, the status is 409, unless the request has If-Match.
+          schema: { type: integer, minimum: 0 }
         - $ref: "#/components/parameters/dryRun"
         - $ref: "#/components/parameters/idempotencyKey"
       requestBody:
@@ -871,6 +877,10 @@ components:
                   description: "In a dry run, the value of If-Match that applies exactly these changes.",
                 }
               changes: { type: array, items: { $ref: "#/components/schemas/SettingChange" } }
+              conflicts:
+                type: array
+                description: With `base`, the keys at which the change overwrites that of another client.
+                items: { $ref: "#/components/schemas/UndoKey" }
               skipped: { type: array, items: { $ref: "#/components/schemas/UndoKey" } }
     Problem:
       description: An error in the format of RFC 9457. No key was changed, unless the code is UNCERTAIN.

@@ -58,7 +58,12 @@ export async function resultOf(response) {
   const { ok, status, headers } = response;
   const type = headers.get("content-type") ?? "";
   if (status === 304) return undefined;
-  if (ok && type === "application/yaml") return { text: await response.text(), etag: headers.get("etag") };
+  if (ok && type === "application/yaml")
+    return {
+      text: await response.text(),
+      etag: headers.get("etag"),
+      revision: Number(headers.get("sundial-revision")),
+    };
   if (ok) return response.json();
   if (type.startsWith("application/problem+json")) {
     const { code, detail, ...fields } = await response.json();

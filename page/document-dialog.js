@@ -8,6 +8,7 @@ import { counted } from "./words.js";
  * @typedef {object} DocumentChange
  * @property {string} title
  * @property {string} action  the label of the button that applies it
+ * @property {string} commandAdvice  introduces the command for a change that is too large
  * @property {string} prefix
  * @property {(query: { dryRun: boolean }, headers: Record<string, string>) => Promise<any>} send
  * @property {(isApplied: boolean) => void} onWritten  called when the dialog closes, if the document may have changed
@@ -27,7 +28,10 @@ export function rollbackDialog(prefix, to, rights, onWritten) {
   const send = (query, headers) =>
     ask("rollback/", { prefix, to, readableOnly: true, ...query }, { method: "POST", headers });
   const title = `Roll ${shown(prefix)} back to revision ${to}`;
-  return new DocumentDialog({ title, action: "Roll back", prefix, send, onWritten }, rights);
+  return new DocumentDialog(
+    { title, action: "Roll back", commandAdvice: "Run this command", prefix, send, onWritten },
+    rights,
+  );
 }
 
 /** Shows what a change of a whole document would do, and then applies exactly that. */
@@ -76,10 +80,12 @@ export class DocumentDialog {
 
   async preview() {
     try {
-      const { etag, changes, skipped } = await this.change.send({ dryRun: true }, {});
+      const { etag, changes, skipped, conflicts = [] } = await this.change.send({ dryRun: true }, {});
       this.etag = etag;
       this.idempotencyKey = newIdempotencyKey();
       this.showPlan(changes, skipped);
+      this.warn("This overwrites another client's change of", conflicts);
+      if (conflicts.length > 0) this.confirm.textContent = `${this.change.action} anyway`;
     } catch (error) {
       this.status.textContent = "Nothing was changed.";
       await this.showFailure(error);
@@ -130,7 +136,8 @@ export class DocumentDialog {
       this.status.textContent = `Written as revision ${revision}.`;
     } catch (error) {
       this.mayHaveWritten = hadUnknownOutcome || isUncertain(error);
-      if (isUncertain(error)) this.status.textContent = `It is safe to choose ${this.change.action} again.`;
+      if (isUncertain(error))
+        this.status.textContent = `It is safe to choose ${this.confirm.textContent} again.`;
       else
         this.status.textContent = hadUnknownOutcome
           ? "An earlier attempt may have been applied."
@@ -148,7 +155,10 @@ export class DocumentDialog {
       error instanceof Refusal ? error.fields : {}
     );
     if (status === 412) return this.showOutdated();
-    this.failure.textContent = sentenceOf(error).replace(`; use ${command}`, ". Run this command instead");
+    this.failure.textContent = sentenceOf(error).replace(
+      `; use ${command}`,
+      `. ${this.change.commandAdvice} instead`,
+    );
     this.command.textContent = command ?? "";
   }
 

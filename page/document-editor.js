@@ -2,14 +2,14 @@ import { ask, sentenceOf, unless } from "./api.js";
 import { bytesOfText, shown } from "./bytes.js";
 import { DocumentDialog } from "./document-dialog.js";
 import { button, element } from "./elements.js";
-import { differences, diffLibrary } from "./values.js";
+import { differences } from "./values.js";
 
-/** A document without values has no ETag. @typedef {{ text: string, etag?: string }} Version */
+/** A document without values has no ETag. @typedef {{ text: string, etag?: string, revision: number }} Version */
 
 /** @param {string} prefix @returns {Promise<Version>} */
 export async function fetchYaml(prefix) {
   const query = { prefix, format: "yaml", readableOnly: true };
-  return (await ask("documents/", query).catch(unless("NOT_FOUND"))) ?? { text: "" };
+  return (await ask("documents/", query).catch(unless("NOT_FOUND"))) ?? { text: "", revision: 0 };
 }
 
 /** A form that edits a document as YAML. It keeps the user's text until the write succeeds. */
@@ -17,6 +17,8 @@ export class DocumentEditor {
   input = element("textarea", { spellcheck: "false", wrap: "off" });
   failure = element("p", { class: "failure", role: "alert", tabindex: "-1" });
   conflict = element("div", { id: "conflict" });
+  /** The version of another client that the user has been shown. @type {Version | undefined} */
+  newer = undefined;
 
   /**
    * @param {string} prefix
@@ -50,18 +52,20 @@ export class DocumentEditor {
   }
 
   review() {
-    const { prefix, base } = this;
+    const { prefix, base, newer } = this;
     const body = this.input.value;
-    const condition = base.etag === undefined ? { "if-none-match": "*" } : { "if-match": base.etag };
+    const { etag } = newer ?? base;
+    const condition = etag === undefined ? { "if-none-match": "*" } : { "if-match": etag };
     /** @type {import("./document-dialog.js").DocumentChange} */
     const change = {
       title: `Save ${shown(prefix)}`,
       action: "Save",
+      commandAdvice: "Put your text into the file document.yaml, and run this command",
       prefix,
       send: (query, headers) =>
         ask(
           "documents/",
-          { prefix, format: "yaml", readableOnly: true, ...query },
+          { prefix, format: "yaml", readableOnly: true, base: newer && base.revision, ...query },
           { method: "PUT", headers: { ...condition, ...headers }, body },
         ),
       onWritten: (isApplied) => isApplied && this.done(),
@@ -71,26 +75,18 @@ export class DocumentEditor {
     return new DocumentDialog(change, this.rights).open();
   }
 
-  /** Shows the changes of other clients, and adds them to the user's text if they concern other lines. */
+  /** Shows the changes of other clients. From then on, the server changes only the settings that the user has edited. */
   async catchUp() {
-    const { base, input } = this;
+    const { base } = this;
     const current = await fetchYaml(this.prefix);
-    const { structuredPatch, applyPatch } = diffLibrary();
-    const merged = applyPatch(
-      input.value,
-      structuredPatch("", "", base.text, current.text, "", "", { context: 1 }),
-    );
-    if (merged !== false) input.value = merged;
-    this.base = current;
+    this.newer = current;
     this.conflict.replaceChildren(
       element("h3", {}, "The changes since you opened the document"),
       differences(bytesOfText(base.text), bytesOfText(current.text)),
     );
-    const outcome =
-      merged === false
-        ? "Its changes are too close to yours to be merged. Add them to your text, or saving will reverse them."
-        : "Its changes have been added to your text. Check them, and save again.";
-    this.report(`Not saved: another client has changed the document. ${outcome}`);
+    this.report(
+      "Not saved: another client has changed the document. If you save again, only the settings that you have edited will change.",
+    );
   }
 
   /** @param {string} text */

@@ -60,7 +60,8 @@ export class KeyEditor {
     this.done = done;
     this.value = restored === undefined ? valueField(state.value ?? "") : restoredField(state, restored);
     this.type = new TypeField(state.typing.type);
-    this.type.isWanted = state.typing.hasMarks && !state.typing.holdsMarks && restored === undefined;
+    this.type.hasMarks = state.typing.hasMarks;
+    this.choosesType = !state.typing.holdsMarks && restored === undefined;
     /** The revision whose type a restored value gets back. */
     this.typeAt = restored && showsTypes(state, restored) ? restored.lastRevision : undefined;
     this.name.fill(state.key);
@@ -89,14 +90,14 @@ export class KeyEditor {
   }
 
   async showType() {
+    if (!this.choosesType) return;
     const level = levelOf(this.name.bytes);
     if (this.hasNameField && level !== this.typedLevel) {
       this.typedLevel = level;
       const typing = await this.typingOf(this.name.bytes);
-      if (level === this.typedLevel) this.type.isWanted = typing.hasMarks;
+      if (level === this.typedLevel) this.type.hasMarks = typing.hasMarks;
     }
-    if (this.type.isWanted) this.type.update(await this.value.read());
-    else this.type.draw();
+    this.type.update(await this.value.read());
   }
 
   /** @param {string} key */
@@ -108,7 +109,7 @@ export class KeyEditor {
   async checkNewKey(key) {
     if (this.uncertain !== undefined) return;
     const { hasMarks, holdsMarks, conflict } = await this.typingOf(key);
-    this.type.isWanted = this.hasNameField && hasMarks && !holdsMarks;
+    this.type.hasMarks = hasMarks && !holdsMarks;
     if (conflict === undefined || key === this.warnedKey) return;
     this.warnedKey = key;
     this.save.textContent = "Save anyway";
@@ -160,7 +161,7 @@ export class KeyEditor {
       throw new Error(`not saved: the current value is valid JSON, but the new value is not. ${jsonError}`);
     }
     if (this.seen.modRevision === 0) await this.checkNewKey(key);
-    this.type.update(value);
+    if (this.choosesType) this.type.update(value);
     if (await this.put(value, ttlMs).catch(unless("CONFLICT"))) return this.done(key);
     const before = this.seen;
     const current = stateOf(key, await ask("keys/", { key, metadata: true }).catch(unless("NOT_FOUND")));

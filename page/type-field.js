@@ -15,26 +15,28 @@ export class TypeField {
     this.select,
     this.note,
   );
-  /** Whether the key's directory has types. */
-  isWanted = false;
+  /** Whether the key's directory has marks. Without them, the field appears only if the type would change. */
+  hasMarks = false;
   /** @type {string | undefined} */
   text = undefined;
+  /** @type {ValueType | undefined} */
+  chosen = undefined;
 
   /** @param {ValueType | undefined} stored */
   constructor(stored) {
     this.stored = stored;
-    /** The value keeps this type for as long as its text allows it. */
-    this.preferred = stored;
     this.select.addEventListener("input", (event) => {
       event.stopPropagation();
-      this.preferred = this.type;
+      this.chosen = /** @type {ValueType} */ (this.select.value);
       this.draw();
     });
   }
 
-  /** @returns {ValueType | undefined} */
+  /** The type that a save must state, unless the text alone gives it. @returns {ValueType | undefined} */
   get type() {
-    return this.node.hidden ? undefined : /** @type {ValueType} */ (this.select.value);
+    const { options, selectedIndex, value } = this.select;
+    const isImplied = options.length < 2 || (!this.hasMarks && selectedIndex === 0);
+    return this.node.hidden || isImplied ? undefined : /** @type {ValueType} */ (value);
   }
 
   /** @param {string} value */
@@ -44,10 +46,12 @@ export class TypeField {
   }
 
   draw() {
-    const { text, stored } = this;
-    this.node.hidden = !this.isWanted || text === undefined;
+    const { text, stored, hasMarks } = this;
     const types = typesOf(text ?? "");
-    const type = types.find((one) => one === this.preferred) ?? types[0] ?? "string";
+    // A setting keeps its type for as long as its text allows it. Other data gets no mark unless the user asks for it.
+    const preferred = this.chosen ?? (hasMarks ? stored : undefined);
+    const type = types.find((one) => one === preferred) ?? types[0] ?? "string";
+    this.node.hidden = text === undefined || !(hasMarks || (stored !== undefined && stored !== types[0]));
     this.select.replaceChildren(...types.map((value) => element("option", { value }, typeName(value))));
     this.select.value = type;
     const notes = [
@@ -60,10 +64,9 @@ export class TypeField {
   }
 }
 
-/** The types that a text can have, the most likely first. @param {string} text @returns {ValueType[]} */
+/** The types that a text can have, first the one that it has without a mark. @param {string} text @returns {ValueType[]} */
 function typesOf(text) {
-  if (text === "") return ["string", "null"];
-  if (text === "null") return ["null", "string"];
+  if (text === "" || text === "null") return ["string", "null"];
   if (/^(?:true|True|TRUE|false|False|FALSE)$/.test(text)) return ["boolean", "string"];
   try {
     const value = JSON.parse(text);

@@ -17,11 +17,6 @@ const MARKED = new RegExp(String.raw`(?<![ \t])[ \t]+(?=\r?$)|(?![\t\n]|\r\n)${I
 
 export const FINAL_LINE_BREAK = "The value ends with a line break.";
 
-/** The page loads it as a classic script. */
-export function diffLibrary() {
-  return /** @type {{ Diff: typeof import("diff") }} */ (/** @type {unknown} */ (globalThis)).Diff;
-}
-
 /** Completes the sentence "The value …", or returns undefined for text. @param {string} bytes */
 export function whyNotText(bytes) {
   const text = textOf(bytes);
@@ -108,7 +103,9 @@ function differencesIn(form, before, after) {
   const [old = "", now = ""] = [before, after].map((bytes) =>
     bytes === undefined ? "" : `${inForm(bytes, form)}\n`,
   );
-  const { structuredPatch } = diffLibrary();
+  const { structuredPatch } = /** @type {{ Diff: typeof import("diff") }} */ (
+    /** @type {unknown} */ (globalThis)
+  ).Diff;
   const hunks = structuredPatch("", "", old, now, "", "", { context: 2, maxEditLength: EDITS_MAX })?.hunks;
   const lines = hunks?.flatMap((hunk, at) => [...(at > 0 ? ["…"] : []), ...hunk.lines]) ?? [
     `-${old}`,

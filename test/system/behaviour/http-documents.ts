@@ -94,6 +94,8 @@ export const DOCUMENT_BEHAVIOURS: Record<string, HttpBehaviour> = {
     assert.is(await a.outcome("GET documents/waited/?waitMs=50", sent), "304");
     assert.equal((await whileWaiting(sent, () => kv.delete("waited/a"))).json, { b: 2 });
     assert.equal((await a.ask("GET documents/waited/?waitMs=60000", sent)).json, { b: 2 });
+    await kv.put("waited/b/below", "makes the keys no document");
+    assert.equal((await whileWaiting(sent, () => kv.delete("waited/b/below"))).json, { b: 2 });
   },
 
   async "a dry run lists the changes with their types, and If-Match applies exactly those"(a, b, kv) {
@@ -118,7 +120,11 @@ export const DOCUMENT_BEHAVIOURS: Record<string, HttpBehaviour> = {
 
   async "writing back what was read changes nothing, and an edit changes only its own key"(a, _b, kv) {
     const flags = '{"on": true, "name": "caf\\u00e9"}';
-    await put(a, "round/", 'version: "1.10"\nnone: null\nempty: {}\ntext: "a\\nb\\n"\nann: {a.b/c: 1}');
+    await put(
+      a,
+      "round/",
+      'version: "1.10"\nnone: null\nempty: {}\ntext: "a\\nb\\n"\nann: {a.b/c: 1}\ntls: off\nyes: True\npages: {404: a}',
+    );
     await kv
       .txn()
       .put("round/flags", flags)
@@ -140,6 +146,41 @@ export const DOCUMENT_BEHAVIOURS: Record<string, HttpBehaviour> = {
     assert.equal(json.skipped, [{ key: "round/temporary", reason: "lease" }]);
     const refused = await a.ask("PUT documents/round/", yaml(text.replace("on call", "away")));
     assert.equal([refused.status, refused.json.key], [409, "round/temporary"]);
+  },
+
+  async "a replacement with a base changes only what was edited, and JSON keeps the spellings of the rest"(
+    a,
+    b,
+    kv,
+  ) {
+    const text = "one: {port: 1, pool: 1}\ntwo: {port: 1, pool: 1}\ntls: off\nold: 1";
+    const base = await put(a, "merged/", text);
+    await kv.txn().put("merged/one/port", "2").put("merged/theirs", "x").delete("merged/two/pool").commit();
+    const edited = text.replace("pool: 1", "pool: 9").replace("old: 1", "ours: null");
+    assert.is(await b.outcome(`PUT documents/merged/?base=${base}`, yaml(edited)), "200");
+    const merged = await a.ask("GET documents/merged/");
+    assert.equal(merged.json, {
+      one: { pool: 9, port: 2 },
+      ours: null,
+      theirs: "x",
+      tls: "off",
+      two: { port: 1 },
+    });
+    const rival = yaml(text.replace("port: 1", "port: 3"));
+    assert.equal((await b.ask(`PUT documents/merged/?base=${base}&dryRun`, rival)).json.conflicts, [
+      { key: "merged/one/port" },
+    ]);
+    assert.is(await b.outcome(`PUT documents/merged/?base=${base}`, rival), "409 CONFLICT");
+    assert.is(
+      await b.outcome(`PUT documents/merged/?base=${base}`, yaml(`${text}\ntheirs: {below: 1}`)),
+      "409 CONFLICT",
+    );
+
+    const { json } = await a.ask("PUT documents/merged/?format=json", { body: { ...merged.json, ours: 1 } });
+    assert.equal(summary(json), ["merged/ours null: number:1"]);
+    assert.match(await read(b, "merged/?format=yaml"), "theirs: x\ntls: off\n");
+    await kv.put("merged/registered/a", "", { ttlMs: 600_000 });
+    assert.is(await a.outcome("PUT documents/merged/", yaml("registered: none")), "409 CONFLICT");
   },
 
   async "simultaneous replacements leave one of the documents, and no mix"(a, b) {

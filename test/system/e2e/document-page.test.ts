@@ -114,27 +114,29 @@ const TASKS: Record<string, (scene: Scene) => Promise<void>> = {
 
   async "a concurrent change is shown and kept, also after the preview"(scene) {
     const { page, user } = scene;
-    const text = "a: 1\nb: 1\nc: 1\nd: 1\ne: 1\n";
+    const text = "a: 1\nb: 1\nc: 1\n";
     await scene.put("app/raced/", text);
     await scene.go("#document?prefix=app/raced/");
     await user.press("Edit");
     await scene.editYaml("a: 1", "a: 2");
     await user.sees("1 setting will change");
-    await scene.put("app/raced/", text.replace("e: 1", "e: theirs"));
+    await scene.put("app/raced/", text.replace("b: 1", "b: theirs"));
     await user.press("Save");
-    await user.sees("Its changes have been added to your text");
-    await user.sees("e: theirs", "#conflict ins");
-    await scene.put("app/raced/", text.replace("e: 1", "e: theirs").replace("a: 1", "a: 3"));
+    await user.sees("only the settings that you have edited will change");
+    await user.sees("b: theirs", "#conflict ins");
     await user.press("Save…");
-    await user.sees("saving will reverse them");
+    await user.sees("1 setting will change");
+    await scene.put("app/raced/", "a: 3\nb: theirs\n");
+    await user.press("Save");
+    await user.sees("a: 3", "#conflict ins");
     const question = page.waitForEvent("dialog").then((dialog) => dialog.dismiss());
     await page.getByRole("link", { name: "Locks" }).click();
     await question;
     await user.press("Save…");
-    await user.sees("3", "#changes del");
-    await user.press("Save");
+    await user.sees("This overwrites another client's change of: app/raced/a");
+    await user.press("Save anyway");
     await user.press("Close");
-    assert.equal(await scene.read("app/raced/"), { a: 2, b: 1, c: 1, d: 1, e: "theirs" });
+    assert.equal(await scene.read("app/raced/"), { a: 2, b: "theirs" });
     await scene.put("app/raced/", "a: followed");
     await user.sees("followed", "#settings");
   },
@@ -216,6 +218,22 @@ const TASKS: Record<string, (scene: Scene) => Promise<void>> = {
     });
   },
 
+  async "without marks, the editor shows a type only if it would change"(scene) {
+    const { page, user } = scene;
+    await scene.put("app/plain/", "tag: v1");
+    await scene.openKey("app/plain/tag");
+    await user.press("Edit");
+    await user.fill("Value", "1.10");
+    await user.sees("The type changes from string to number.");
+    await user.fill("Value", "v2");
+    await page.locator("#type").waitFor({ state: "hidden" });
+    await user.fill("Value", "1.10");
+    await page.locator("#type").selectOption("string");
+    await user.press("Save");
+    await user.sees("1.10", "#value");
+    assert.equal(await scene.read("app/plain/"), { tag: "1.10" });
+  },
+
   async "restoring a version brings back its type and its name"(scene) {
     const { page, user } = scene;
     const first = await scene.put(
@@ -228,6 +246,8 @@ const TASKS: Record<string, (scene: Scene) => Promise<void>> = {
       await scene.openKey(`app/old/${name}`);
       await scene.openRevision(first);
       await user.press(`Restore revision ${first}`);
+      await user.sees("Restoring revision");
+      assert.not.ok(await page.locator("#type").isVisible());
       await user.press("Save");
       await page.locator("#value").waitFor();
     }
@@ -261,6 +281,10 @@ const TASKS: Record<string, (scene: Scene) => Promise<void>> = {
     const first = await scene.put("app/undo/", "a: 1");
     await scene.put("app/undo/", "a: 2");
     await scene.go("#activity?prefix=app/undo/");
+    const asked = page.waitForRequest(/since=20%3a18/);
+    await user.fill("Or since", "8:18pm");
+    await asked;
+    await user.fill("Or since", "");
     await scene.openRevision(first);
     await user.press(`Undo revision ${first}…`);
     await page.locator("dialog").getByRole("link", { name: "app/undo/", exact: true }).click();

@@ -104,6 +104,8 @@ testThatNeeds(
       await withPage(`${urls[2]}/`, { viewport: { width: 320, height: 600 } }, async (page) => {
         await page.locator("#servers li.down").waitFor();
         await page.locator("#clients").getByText("127.0.0.1").waitFor();
+        const rate = await page.locator("#clients").getByText("Calls/s").boundingBox();
+        assert.ok(rate!.x + rate!.width <= 320);
         await page.locator("#clients-notes").getByText(second!.address).waitFor();
         await page.getByText("Resources and limits").click();
         await page.locator("#resources").getByText("0 of 1,000,000").first().waitFor();

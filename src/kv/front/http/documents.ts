@@ -37,7 +37,7 @@ export const DOCUMENT_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "documents/{prefix}",
-    parameters: [...SELECTION, "format", "dryRun"],
+    parameters: [...SELECTION, "format", "base", "dryRun"],
     bodyBytes: DOCUMENT_BODY_BYTES,
     isConditional: true,
     lane: "listings",
@@ -73,6 +73,9 @@ async function get(request: ApiRequest): Promise<Reply> {
     };
   const headers = { ...revision, etag: etagOf(tag) };
   if (preconditions.isNotModified(tag)) return { status: 304, headers, awaited };
+  // A loop that waits must not spin while the keys form no document.
+  const problem = awaited && (await request.compute(() => problemWith(prefix, stored)));
+  if (problem !== undefined) return { ...problemReply(problem), awaited };
   const reply = (contentType: string, build: (document: DocumentMap) => object | string): Reply => ({
     headers,
     contentType,
@@ -86,6 +89,15 @@ async function get(request: ApiRequest): Promise<Reply> {
   return reply("application/yaml", (document) =>
     writeYaml(document, new SizeBudget(DOCUMENT_LIMITS)).slice(0, -1),
   );
+}
+
+function problemWith(prefix: Buffer, stored: StoredDocument): Problem | undefined {
+  try {
+    return withDocument(prefix, stored, () => undefined);
+  } catch (error) {
+    if (error instanceof Problem) return error;
+    throw error;
+  }
 }
 
 function metadataOf(stored: StoredDocument, document: DocumentMap): object {

@@ -55,6 +55,7 @@ simulated(
     const state = async () => {
       for await (const { kind, changes } of space.watchBatches({ withState: true }))
         if (kind === "state") return changes;
+      return [];
     };
     const reads = {
       range: async () => (await space.range()).pairs,
