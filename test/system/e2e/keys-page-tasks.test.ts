@@ -211,7 +211,7 @@ const TASKS: Record<string, PageTask> = {
     await user.press("New key");
     await user.fill("Key", "proxied");
     await user.fill("Value", "once");
-    const held = await holdNext(page, /key=proxied/);
+    const held = await holdNext(page, /v1\/keys.*key=proxied/);
     await user.press("Save");
     const route = await held();
     await route.fetch();
@@ -219,7 +219,7 @@ const TASKS: Record<string, PageTask> = {
     await user.sees("HTTP 504; the change may or may not have been made");
     const json = { code: "UNAVAILABLE", detail: "the servers are busy; nothing was changed" };
     const busy = { status: 503, contentType: "application/problem+json", json };
-    await page.route(/key=proxied/, (retry) => retry.fulfill(busy), { times: 1 });
+    await page.route(/v1\/keys.*key=proxied/, (retry) => retry.fulfill(busy), { times: 1 });
     await user.press("Save");
     await user.sees("are busy; the change may or may not have been made");
     await user.press("Save");
