@@ -2,12 +2,13 @@
 // test-limit-ms: 300000
 // test-mostly-waits
 /** The pages of a cluster that loses its quorum, in a real browser. */
+import { connect } from "node:net";
 import type { Page } from "playwright-core";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { BROWSER_LACK, withPage } from "../../support/browser.ts";
 import { eventually } from "../../support/eventually.ts";
-import { HttpCaller } from "../../support/http-api.ts";
+import { HttpCaller, requestHead } from "../../support/http-api.ts";
 import { type HttpCluster, startHttpCluster } from "../../support/http-cluster.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { openKey, putMany, totalOf } from "../../support/page-tasks.ts";
@@ -60,6 +61,17 @@ async function checkCountedOnce(http: HttpCaller): Promise<void> {
   );
 }
 
+async function checkConnections(status: Page, port: number): Promise<void> {
+  const sockets = Array.from({ length: 30 }, () => connect(port, "127.0.0.1").resume());
+  for (const socket of sockets) socket.write(requestHead("GET whoami"));
+  const connections = status.locator('#servers li:has-text("Server 3") dt:text-is("Connections") + dd');
+  await eventually(
+    "the card counts HTTP connections",
+    async () => Number(await connections.innerText()) >= 30 || undefined,
+  );
+  for (const socket of sockets) socket.destroy();
+}
+
 function oneLine(text: string): string {
   return text.replace(/\s+/g, " ").trim();
 }
@@ -82,11 +94,17 @@ async function checkOutages({ cluster, ports }: HttpCluster): Promise<void> {
     // The server knows since when a member is down only if one of its polls has found that member up.
     const healthy = await open("/");
     await healthy.locator("#servers .role:not(.down)").nth(2).waitFor();
+    await checkConnections(healthy, ports[2]!);
     await healthy.close();
     await Promise.all([first!.kill("SIGKILL"), second!.kill("SIGKILL")]);
     await checkViewsWithoutQuorum(keys);
     await leases.getByText(/^Last updated/).waitFor();
     await leases.getByRole("link", { name: "Locks", exact: true }).click();
+    const placeholder = 'getComputedStyle(document.getElementById("holders"), "::before").content';
+    await eventually(
+      "the view is not blank",
+      async () => /Loading|Unknown/.exec(await leases.evaluate(placeholder)) ?? undefined,
+    );
     await leases.getByText("Nothing could be loaded yet.").waitFor();
     assert.is(await leases.locator("#holders").textContent(), "");
     await leases.close();
