@@ -16,6 +16,7 @@ func applyEvent(state *cacheState, kind wire.KvEventKind, key string, revision u
 
 func TestNeitherALateResponseNorAnOlderCopyTakesACacheBackwards(t *testing.T) {
 	state := newCacheState(defaultCacheBytes, acceptAll)
+	state.replace(newCachedPairs())
 	applyEvent(state, wire.KV_EVENT_PUT, "k", 1)
 	applyEvent(state, wire.KV_EVENT_DELETE, "k", 2)
 	applyEvent(state, wire.KV_EVENT_PUT, "k", 1)

@@ -228,7 +228,8 @@ export class DocumentFollower<Value, Failure> {
     const { world } = this.store.core;
     const latestMs = world.nowMs() + BURST_PERIODS_MAX * quietMs;
     const leftMs = (): number => Math.min(this.changedMs + quietMs, latestMs) - world.nowMs();
-    while (leftMs() > 0 && !this.stop.signal.aborted) await this.waits.wait(leftMs(), undefined);
+    for (let waitMs = leftMs(); waitMs > 0 && !this.stop.signal.aborted; waitMs = leftMs())
+      await this.waits.wait(waitMs, undefined);
   }
 
   /** Makes the store's state the latest version if it is valid. Returns the reason if it is new and invalid. */
