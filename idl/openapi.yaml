@@ -295,7 +295,7 @@ paths:
               }
           content:
             application/json: { schema: { type: object } }
-            application/yaml: { schema: { type: object } }
+            application/yaml: { schema: { type: string } }
         "304": { description: The document matches If-None-Match. }
         default: { $ref: "#/components/responses/Problem" }
     put:
@@ -313,10 +313,9 @@ paths:
         - $ref: "#/components/parameters/idempotencyKey"
       requestBody:
         required: true
-        description: A map of up to 512 KiB and 5,000 values.
+        description: A map of up to 512 KiB and 5,000 values. With the type application/yaml, it is YAML.
         content:
           application/json: { schema: { type: object } }
-          application/yaml: { schema: { type: object } }
       responses:
         "200": { $ref: "#/components/responses/DocumentChange" }
         default: { $ref: "#/components/responses/Problem" }
