@@ -123,8 +123,6 @@ export const CLOSING_SCENARIOS: Scenarios = {
       const hold = call(SPEC_HOLD, opaque(Buffer.from(server.releasePath)));
       client.send(concat(record(hold), record(call(SPEC_POST, words(1)))));
       await until(() => server.program.stdout().includes("holding"), "the handler runs");
-      // Only TypeScript reads ahead. The reply shows that it has finished the turn in which it read both calls.
-      if (language === "typescript") await (await server.connect()).exchange(call(SPEC_ADD, words(0)));
       server.program.process.kill(signal);
       await client.untilClosed();
       assert.is((await Promise.race([reset, []]))[0]?.code, "ECONNRESET");

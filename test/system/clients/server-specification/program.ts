@@ -79,6 +79,8 @@ const service = specV1Service({
     return lastZeros.fill(0);
   },
   async hold(path) {
+    // The message shows that the server has finished the turn in which it read this call.
+    await sleep(0);
     console.log("holding");
     while (!existsSync(path)) await sleep(2);
     return counter;
