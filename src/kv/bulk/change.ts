@@ -156,6 +156,7 @@ async function writeAtomically(change: Change, plan: Plan, writer: StepWriter): 
 }
 
 async function writeBatches(plan: Plan, writer: StepWriter, observer: ChangeObserver): Promise<void> {
+  plan.marks.attachIdleEdits();
   await observer.onBatches?.(plan.revision);
   for await (const steps of plan.pages()) {
     await writer.add(steps);

@@ -16,6 +16,8 @@ import { Scenario } from "./typed-model/scenario.ts";
 
 const SEEDS = Number(process.env["SUNDIAL_MODEL_SEEDS"] ?? drawn(3));
 const STEPS = 12;
+/** Its import needs batches, and replaces a value with a quoted string that a later put makes look like a number. */
+const BATCHED_QUOTES_SEED = 705;
 
 async function checkSeeds(addresses: readonly string[]): Promise<void> {
   for (const right of ["user:root admin", "user:ann read,write ann/"]) {
@@ -29,7 +31,10 @@ async function checkSeeds(addresses: readonly string[]): Promise<void> {
     assert.is((await runKvClient({ addresses }, args)).exitCode, 0);
   }
   const failures: string[] = [];
-  for (let seed = firstSeed(SEEDS); seed < firstSeed(SEEDS) + SEEDS; seed++)
+  for (const seed of new Set([
+    BATCHED_QUOTES_SEED,
+    ...Array.from({ length: SEEDS }, (_, at) => firstSeed(SEEDS) + at),
+  ]))
     await new Scenario(addresses, seed).run(STEPS).catch((error: Error) => failures.push(error.message));
   const summaries = failures.map((failure) => failure.split("\n")[0]).join("\n");
   assert.is(

@@ -72,6 +72,7 @@ export class MarkPlan {
   /** The directories above these keys. */
   private readonly levels = byFate(() => new KeySet());
   private readonly lastLevel = byFate((): Buffer | undefined => undefined);
+  private readonly detached = new Map<string, MarkEdit[]>();
   private readonly visited = new KeySet();
   private readonly unread: string[] = [];
   private reading: Promise<unknown> = Promise.resolve();
@@ -203,9 +204,19 @@ export class MarkPlan {
           : haveSameEffect(name, before, after, value.toString());
       if (!edits.every(isIdle) || edits.every(({ before, after }) => before === after)) continue;
       this.ofKeys.delete(key.toString());
+      this.detached.set(key.toString(), edits);
       const replacesValue = value !== undefined && (Boolean(step.modRevision) || this.replaced.has(key));
       if (!replacesValue) for (const edit of edits) await this.addLoose(edit);
     }
+  }
+
+  /** Reverses `detachIdleEdits`, for a change that needs batches all the same. */
+  attachIdleEdits(): void {
+    const edits = new Set([...this.detached.values()].flat());
+    const others = this.loose.splice(0).filter((edit) => !edits.has(edit));
+    for (const edit of others) this.loose.push(edit);
+    for (const [key, ofKey] of this.detached) this.ofKeys.set(key, ofKey);
+    this.detached.clear();
   }
 
   /** Returns the marks of the value of a key that the plan writes or deletes. */
