@@ -30,8 +30,8 @@ export async function typesAround(key, revision) {
 
 /** Shows a change of a value, and of its type if that is known. @param {TypedValue} before @param {TypedValue} after */
 export function typedDifferences(before, after) {
-  const [old, now] = [before, after].map(({ value, type }) => (type === "null" ? "null" : value));
-  const made = differences(old, now);
+  const shownValue = (/** @type {TypedValue} */ { value, type }) => (type === "null" ? "null" : value);
+  const made = differences(shownValue(before), shownValue(after));
   const names = [...new Set([before.type, after.type])].flatMap((type) => (type ? typeName(type) : []));
   if (names.length === 1) made.append(element("small", {}, `Type: ${names[0]}`));
   if (names.length === 2)

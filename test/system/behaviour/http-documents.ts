@@ -260,7 +260,10 @@ export const DOCUMENT_BEHAVIOURS: Record<string, HttpBehaviour> = {
     assert.is(Object.keys((await a.ask("GET documents/large/")).json).length, 3_000);
     const rollback = await a.ask(`POST rollback/large/?to=${start}&dryRun`);
     assert.match(rollback.json.command, `rollback --prefix=large/ --to=${start} --batches`);
-    await fill(3_000, 5_100);
+    await fill(3_000, 5_000);
+    const largest = await read(a, "large/?format=yaml");
+    assert.equal((await a.ask("PUT documents/large/", yaml(largest))).json.changes, []);
+    await kv.put("large/beyond", "1");
     assert.match((await a.ask("GET documents/large/")).json.command, "export --format=json --prefix=large/");
   },
 

@@ -23,7 +23,8 @@ function* pairsIn(
       yield* pairsIn(node, names, unquoted);
       continue;
     }
-    const [key, value] = [Buffer.from(names.join("/")), Buffer.from(node.text)];
+    const key = Buffer.from(names.join("/"));
+    const value = Buffer.from(node.text);
     yield { key, value, line: 1, names, mark: node.mark as Mark | undefined, unquoted };
   }
 }

@@ -101,7 +101,8 @@ export async function replace(request: ApiRequest): Promise<Reply> {
         return replacement(target, await editedPairs(request, format, await pairsOf(request, stored)));
       const earlier = await readAt(request, target.ranges, base);
       if (earlier === undefined) throw new Problem("TOO_LARGE", BEYOND_LIMITS);
-      const [basePairs, current] = [await pairsOf(request, earlier), await pairsOf(request, stored)];
+      const basePairs = await pairsOf(request, earlier);
+      const current = await pairsOf(request, stored);
       if (current === undefined)
         throw new Problem("CONFLICT", "the keys form no document any more, so nothing can be merged");
       const edited = await editedPairs(request, format, basePairs);
